@@ -47,7 +47,10 @@ class WebHdfsStore final : public CommitStore {
 
   StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) override {
     const std::string own = key.substr(0, key.rfind('/') + 1) + new_hidden_name();
-    if (const auto written = write_file_at(own, parts); !written) return Unexpected{written.error()};
+    if (const auto written = write_file_at(own, parts); !written) {
+      static_cast<void>(remove_file(own));
+      return Unexpected{written.error()};
+    }
     const auto is_named = said_as("boolean", send({"PUT", rename_url(own, key)}));
     if (is_named && *is_named == Json(true)) return true;
     static_cast<void>(remove_file(own));

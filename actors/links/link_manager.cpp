@@ -126,7 +126,7 @@ class LinkManager final : public federation::JobManager {
       create_sources(link, 0, [=, this](const std::string& failure) {
         if (!failure.empty()) return respond({400, "push: " + failure});
         put(
-            link.name, [definition](const Json&) { return definition; }, respond);
+            link.name, [definition](const Json&) { return Json(definition); }, respond);
       });
     });
   }

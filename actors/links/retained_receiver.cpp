@@ -71,7 +71,7 @@ void RetainedReceiver::finish() {
 
 // -- what this side has -----------------------------------------------------------------------------------------------
 
-void RetainedReceiver::list_own(Bytes position) {
+void RetainedReceiver::list_own(const Bytes& position) {
   ask(
       &connection_, connection_.services.retained,
       FindRetained{.filter = {}, .position = position, .limit = kOwnOfPage, .source = source_},

@@ -37,7 +37,7 @@ class RetainedReceiver {
   void finish();
 
   /// Reads what this side has of the sender, page by page, for sums or for withdrawals.
-  void list_own(Bytes position);
+  void list_own(const Bytes& position);
   void take_own(const RetainedFound& found);
   void answer_sums();
 

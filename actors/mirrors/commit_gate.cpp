@@ -32,7 +32,8 @@ void follow_transactions(const BatchHeader& header, OpenTransactions& open) {
   if (header.is_control())
     open.erase(producer_at_copy(header));
   else
-    open.try_emplace(producer_at_copy(header), header.producer_epoch, header.base_offset.value);
+    open.try_emplace(producer_at_copy(header),
+                     CommitGate::Memory::Open{header.producer_epoch, header.base_offset.value});
 }
 
 struct Commit {

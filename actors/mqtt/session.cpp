@@ -262,7 +262,7 @@ void Session::count_kept() {
       (overtaking_ ? overtaking_->memory_bytes() : 0) +
       (access_.is_unlimited() ? 0 : access_.memory_bytes() + shares_.memory_bytes() + resting_shares_.memory_bytes()) +
       (replays_ ? replays_->memory_bytes() : 0) + (gates_ ? gated_bytes() : 0) +
-      (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
+      (births_ ? births_->memory_bytes() : 0) + (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
   kept_.set(this, bytes, [this] {
     // Its state is not all that it keeps.
     const std::uint64_t before = kept_.bytes();

@@ -38,6 +38,7 @@
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "codecs/mqtt/sparkplug.hpp"
+#include "codecs/mqtt/sparkplug_payload.hpp"
 #include "codecs/mqtt/topic_alias.hpp"
 #include "config/json.hpp"
 #include "runtime/connection_actor.hpp"
@@ -244,6 +245,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_publish.cpp
   void handle(const Publish& publish);
+  void publish_or_inspect(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
+  /// Adds what the births of this connection say about the message's metrics.
+  void publish_sparkplug(std::string_view topic, Publish publish, Acknowledger::Receipt receipt);
   void handle(const Pubrel& pubrel);
   /// The acknowledgement that a publish is to get, or `none`; nothing when the publish is not to be looked at further.
   std::optional<Acknowledger::Receipt> open_receipt(const Publish& publish);
@@ -477,6 +481,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::vector<Delivery> early_;                        ///< that came before the session's state
   std::unique_ptr<OvertakingRetained> overtaking_;     ///< It is set during a look-up of a clean session in a cluster.
   std::unique_ptr<Replays> replays_;
+  std::unique_ptr<SparkplugBirths> births_;
   Timer ping_timer_;
   bool asking_retained_ = false;
   bool busy_ = false;      ///< told to the routers of its shared subscriptions

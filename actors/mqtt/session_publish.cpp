@@ -81,7 +81,27 @@ void Session::handle(const Publish& publish) {
   once_ = {};
   const auto opened = open_receipt(publish);
   if (!opened) return;
-  const auto receipt = *opened;
+  if (topic.starts_with(kSparkplugNamespace)) [[unlikely]]
+    return publish_sparkplug(topic, publish, *opened);
+  publish_or_inspect(topic, publish, *opened);
+}
+
+void Session::publish_sparkplug(std::string_view topic, Publish publish, Acknowledger::Receipt receipt) {
+  const auto parsed = SparkplugTopic::parse(topic);
+  if (!parsed || !services_.settings.mqtt_protocol.sparkplug_aware) return publish_or_inspect(topic, publish, receipt);
+  if (!births_) births_ = std::make_unique<SparkplugBirths>();
+  const std::vector<std::string> notes = births_->note(*parsed, publish.payload);
+  PropertyWriter block;
+  block.encoded(publish.properties.block);
+  for (const std::string& each : notes) block.user(kSparkplugHeader, each);
+  if (Properties noted; !parse_properties(block.view(), place(PacketType::publish), Sender::client, UINT16_MAX, noted))
+    publish.properties = noted;
+  publish_or_inspect(topic, publish, receipt);
+  if (parsed->type.ends_with("BIRTH")) count_kept();
+}
+
+[[gnu::always_inline]] inline void Session::publish_or_inspect(std::string_view topic, const Publish& publish,
+                                                               Acknowledger::Receipt receipt) {
   if (topic.front() == '$' || extensions_.inspects_publishes) [[unlikely]]
     return publish_inspected(topic, publish, receipt);
   // MQTT 3 has no word for a refusal, and a client that is told nothing would send it again (3.1.1: [MQTT-3.3.5-2]).

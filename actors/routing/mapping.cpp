@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "codecs/mqtt/sparkplug_payload.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "runtime/recycling_allocator.hpp"
 
@@ -22,7 +23,8 @@ bool RecordEncoder::add(BatchBuilder& batch, Timestamp now, std::string_view top
     for (const auto& property : properties.all()) {
       if (property.id != PropertyId::user_property) continue;
       auto name = property.name;
-      if (name.starts_with(header::reserved_prefix)) name = keep(std::string(header::user_prefix).append(name));
+      if (name.starts_with(header::reserved_prefix) && name != kSparkplugHeader)
+        name = keep(std::string(header::user_prefix).append(name));
       headers_.push_back({name, property.text});
     }
     if (const auto text = properties.text(PropertyId::content_type)) headers_.push_back({header::content_type, *text});

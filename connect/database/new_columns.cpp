@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstring>
 
 #include "connect/database/values.hpp"
+#include "connect/values/message_rows.hpp"
 #include "rules/json_text.hpp"
 
 namespace braid::connect::database {
@@ -21,12 +23,13 @@ std::string folded(std::string name) {
 }
 
 /// PostgreSQL has hidden columns whose names no other may have.
-bool is_plain_identifier(const std::string& name) {
+bool can_name_column(const std::string& name) {
   for (const char* hidden :
        {"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid", "db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"})
     if (name == hidden) return false;
-  return !name.empty() && name.size() <= kMaxNameBytes &&
-         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
+  const auto is_safe = [](char c) { return c >= ' ' && c <= '~' && !std::strchr("\"'`\\", c); };
+  return !name.empty() && name.size() <= kMaxNameBytes && name.back() != ' ' && std::ranges::all_of(name, is_safe) &&
+         name != values::kOverflowColumn;
 }
 
 Type type_of(const Json& value) {
@@ -104,7 +107,9 @@ const char* name_of(Type type, Dialect dialect, bool is_key) {
 
 }  // namespace
 
-NewColumns::NewColumns(std::span<const Column> existing, std::span<const std::string> keys) : keys_(keys) {
+NewColumns::NewColumns(std::span<const Column> existing, std::span<const std::string> keys,
+                       bool are_whole_numbers_doubles)
+    : keys_(keys), are_whole_numbers_doubles_(are_whole_numbers_doubles) {
   for (const Column& column : existing) existing_.insert(folded(column.name));
   if (!existing.empty()) return;
   for (const std::string& key : keys)
@@ -117,10 +122,15 @@ void NewColumns::note(const std::string& name, const Json& value) {
   if (const auto known = places_.find(key); known != places_.end()) {
     std::optional<Type>& type = columns_[known->second].second;
     type = type ? widened(*type, type_of(value)) : type_of(value);
-  } else if (is_plain_identifier(key) && existing_.size() + columns_.size() < kMaxColumns) {
+  } else if (can_name_column(key) && existing_.size() + columns_.size() < kMaxColumns) {
     places_.emplace(key, columns_.size());
     columns_.emplace_back(name, type_of(value));
   }
+}
+
+void NewColumns::note_overflow() {
+  if (!existing_.contains(values::kOverflowColumn) && places_.emplace(values::kOverflowColumn, columns_.size()).second)
+    columns_.emplace_back(values::kOverflowColumn, Type::other);
 }
 
 void NewColumns::note_key(std::string_view key, std::string_view type_marks) {
@@ -141,8 +151,12 @@ std::optional<Statement> NewColumns::statement(Dialect dialect, const std::strin
   for (const auto& [name, type] : columns_) {
     if (!type) return std::nullopt;
     const bool is_key = std::ranges::count(keys_, name) != 0;
+    const bool is_double = type == Type::integer && !is_key && are_whole_numbers_doubles_;
+    // Unlike JSONB and MySQL's JSON, PostgreSQL's JSON keeps any text as it is.
+    const bool is_json_text = name == values::kOverflowColumn && dialect == Dialect::postgresql;
     add_part(list, ", ",
-             (creates ? "" : "ADD COLUMN ") + quoted_name(dialect, name) + ' ' + name_of(*type, dialect, is_key));
+             (creates ? "" : "ADD COLUMN ") + quoted_name(dialect, name) + ' ' +
+                 (is_json_text ? "JSON" : name_of(is_double ? Type::float64 : *type, dialect, is_key)));
     if (is_key) add_part(primary_key, ", ", quoted_name(dialect, name));
   }
   if (list.empty()) return std::nullopt;

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Finds the columns that a table lacks for a batch, for the option `auto_create`. A field's name goes into a statement
-// only if it is a plain identifier.
+// only in quotes, and only if it has printable ASCII characters that cannot end those.
 #pragma once
 
 #include <map>
@@ -20,10 +20,12 @@ namespace braid::connect::database {
 class NewColumns {
  public:
   /// Without `existing` columns there is no table yet. `keys` outlives this.
-  NewColumns(std::span<const Column> existing, std::span<const std::string> keys);
+  NewColumns(std::span<const Column> existing, std::span<const std::string> keys, bool are_whole_numbers_doubles);
 
   /// A null says nothing about a type, so its column waits for a value.
   void note(const std::string& name, const Json& value);
+  /// Notes that a field of the batch fits no column.
+  void note_overflow();
   /// Notes the key columns that only the message's key has.
   void note_key(std::string_view key, std::string_view type_marks);
 
@@ -32,6 +34,7 @@ class NewColumns {
 
  private:
   std::span<const std::string> keys_;
+  bool are_whole_numbers_doubles_;
   std::set<std::string> existing_;  ///< These are in lower case, as are the keys of `places_`.
   std::map<std::string, std::size_t> places_;
   std::vector<std::pair<std::string, std::optional<Column::Type>>>

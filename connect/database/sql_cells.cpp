@@ -33,6 +33,23 @@ struct CellWriter {
 
   bool is_mysql() const { return dialect == Dialect::mysql; }
 
+  [[noreturn]] void refuse(const char* wanted) const { throw Refused("'" + column.name + "' takes " + wanted); }
+
+  /// The server would also read `yes`, `on` and 1 as true.
+  std::string boolean(const Json& value) const {
+    if (std::string text = text_of(value); text == "true" || text == "false") return text;
+    refuse("true or false");
+  }
+
+  /// For a date or a time that is not in ISO 8601. The server would also read `now`, `tomorrow` and `01/02/03`.
+  std::string left_to_server(const Json& value, const char* wanted) const {
+    std::string text = text_of(value);
+    const std::size_t digits = text.find_first_not_of("0123456789");
+    const bool begins_with_date = digits != std::string::npos && digits >= 4 && text[digits] == '-';
+    if (column.is_auto || !(begins_with_date || text == "infinity" || text == "-infinity")) refuse(wanted);
+    return text;
+  }
+
   std::string array(const Json& value) const {
     if (value.get<std::nullptr_t>()) return "NULL";
     std::string text;
@@ -48,8 +65,10 @@ struct CellWriter {
   std::string scalar(const Json& value) const {
     if (column.type == Type::json) return json(value);
     if (values::is_wrapped(value)) return scalar(values::unwrapped(value));
-    if (const auto* flag = value.get<bool>(); flag && (column.is_number() || column.type == Type::boolean))
+    if (const auto* flag = value.get<bool>(); flag && (column.is_flag || column.type == Type::boolean))
       return *flag ? "1" : "0";
+    if (column.type == Type::boolean) return boolean(value);
+    if (column.is_labels && !value.get<std::string>()) refuse("one of its labels");
     if (column.is_number()) return number(value);
     if (column.type == Type::bytes) return bytes(value);
     if (column.type == Type::date) return date(value);
@@ -60,18 +79,34 @@ struct CellWriter {
 
   std::string json(const Json& value) const {
     const auto* text = value.get<std::string>();
+    if (column.is_auto && !is_mysql() && to_json(value).find("\\u0000") != std::string::npos) refuse("no zero byte");
     if (!text || origin != Origin::pattern || !rules::check_document(*text).empty()) return to_json(value);
     return std::string(without_json_padding(*text));
+  }
+
+  /// The version "1.10" is not the number 1.1.
+  bool fits_inferred_column(const Json& value, const Decimal& exact) const {
+    if (column.type == Type::integer && !exact.to_integer() && !(conversion.rounds() && exact.whole_digits() < 18))
+      return false;
+    if (column.type == Type::decimal || origin == Origin::pattern || !value.get<std::string>()) return true;
+    const Json read_back =
+        column.type == Type::integer ? Json(exact.to_integer().value_or(0)) : Json(Json::Value(exact.to_double()));
+    return text_of(read_back) == *value.get<std::string>();
   }
 
   std::string number(const Json& value) const {
     if (const auto* whole = value.get<std::int64_t>(); whole && column.type == Type::integer && !column.is_bits)
       return std::to_string(*whole);
     const auto exact = values::number_or_numeral_of(value);
-    // MySQL compares a text that is no number as 0, and would delete that row. For bits it stops at a point.
-    if (is_mysql() && (!exact || (column.is_bits && (exact->fraction_digits() > 0 || *exact < Decimal()))))
-      throw Refused("'" + column.name + "' takes a number");
-    if (!exact) return text_of(value);
+    if (!exact) {
+      std::string text = text_of(value);
+      if (is_mysql() || column.type == Type::integer || (text != "NaN" && text != "Infinity" && text != "-Infinity"))
+        refuse("a number");
+      return text;
+    }
+    // For bits MySQL stops at a point.
+    if (column.is_bits && (exact->fraction_digits() > 0 || *exact < Decimal())) refuse("a number");
+    if (column.is_auto && !fits_inferred_column(value, *exact)) refuse("another kind of number");
     if (column.scale != Column::kAnyScale) conversion.check_scale(*exact, column.scale, column.name);
     if (column.type == Type::float64) conversion.check_double(*exact, column.name);
     if (column.type == Type::float32) values::Conversion::check_float(*exact, column.name);
@@ -83,29 +118,39 @@ struct CellWriter {
   /// The change stream has a bytea as "\x0102", and a field in that form keeps that meaning.
   std::string bytes(const Json& value) const {
     const auto decoded = values::bytes_of(value);
+    if (column.is_auto && !value.get<std::string>()) refuse("bytes");
     std::string text = decoded ? *decoded : text_of(value);
     return is_mysql() || (!decoded && origin == Origin::field && is_bytea_text(text)) ? text : bytea_text(text);
   }
 
   /// The servers read a plain number as YYYYMMDD.
   std::string date(const Json& value) const {
-    if (values::is_number(value) && value.logical_type() == LogicalType::none) return text_of(value);
+    if (values::is_number(value) && value.logical_type() == LogicalType::none) {
+      if (column.is_auto || text_of(value).size() != 8) refuse("a date");
+      return text_of(value);
+    }
     const auto time = conversion.date_time_of(value, column.name);
-    if (!time || (value.get<std::string>() && conversion.rounds() && !is_mysql())) return text_of(value);
+    if (!time) return left_to_server(value, "a date");
+    if (value.get<std::string>() && conversion.rounds() && !is_mysql()) return text_of(value);
     return conversion.as_date(*time, column.name).date_text();
   }
 
   std::string time_of_day(const Json& value) const {
     if (values::typed_date_time(value)) throw Refused("'" + column.name + "' has a date, and its column holds none");
     const auto nanos = values::typed_time_of_day(value);
-    return nanos ? values::time_of_day_text(*nanos, kTimePlaces) : text_of(value);
+    if (nanos) return values::time_of_day_text(*nanos, kTimePlaces);
+    // MySQL's TIME also holds durations, such as -100:00:00.
+    std::string text = text_of(value);
+    const std::size_t digits = text.find_first_not_of("0123456789", text.starts_with('-') ? 1 : 0);
+    if (digits == std::string::npos || text[digits] != ':' || (column.is_auto && !values::parse_time_of_day(text)))
+      refuse("a time of day");
+    return text;
   }
 
-  /// Text in another format, such as "infinity", is left to the server. MySQL's sessions are in UTC, and MariaDB reads
-  /// no zone.
+  /// MySQL's sessions are in UTC, and MariaDB reads no zone.
   std::string timestamp(const Json& value) const {
     const auto time = conversion.date_time_of(value, column.name);
-    if (!time) return text_of(value);
+    if (!time) return left_to_server(value, "a time in ISO 8601");
     if (column.type == Type::local_timestamp || (time->is_local && conversion.leaves_zone_to_target()))
       return conversion.as_local(*time).text(' ', kTimePlaces);
     return conversion.as_utc(*time).text(' ', kTimePlaces) + (is_mysql() ? "" : "+00");

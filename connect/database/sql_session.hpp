@@ -34,10 +34,14 @@ struct Column {
   Type type = Type::other;         ///< For an array, the type of its elements.
   std::int32_t scale = kAnyScale;  ///< The number of fraction digits, if the column limits them.
   bool is_array = false;
-  bool is_bits = false;        ///< a number of MySQL that would take a text for its bytes
-  bool may_be_copied = false;  ///< COPY is wanted, and would do with it what INSERT does
-  bool is_required = false;    ///< NOT NULL without a default.
-  bool is_identity = false;    ///< GENERATED ALWAYS AS IDENTITY.
+  bool is_bits = false;          ///< a number of MySQL that would take a text for its bytes
+  bool may_be_copied = false;    ///< COPY is wanted, and would do with it what INSERT does
+  bool is_required = false;      ///< NOT NULL without a default.
+  bool is_identity = false;      ///< GENERATED ALWAYS AS IDENTITY.
+  bool is_flag = false;          ///< MySQL's BOOLEAN or BIT(1).
+  bool is_labels = false;        ///< MySQL's ENUM or SET, which would take a number for a position.
+  bool is_plain_bigint = false;  ///< BIGINT without NOT NULL or a default, as `auto_create` made it.
+  bool is_auto = false;          ///< `auto_create` may have inferred its type, so it converts less.
 
   bool is_number() const { return type >= Type::integer && type <= Type::float64; }
 };

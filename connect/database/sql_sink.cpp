@@ -22,10 +22,11 @@ class PositionRow {
   std::vector<std::int64_t> refused;
 
   /// Begins a transaction.
-  PositionRow(SqlSession& session, const Options& options, const Item& item, bool is_first)
+  PositionRow(SqlSession& session, const Task& task, const Item& item, bool is_first)
       : session_(session),
-        table_(quoted_table(session.dialect, options.text("positions"))),
-        key_{options.text("name"), item.topic, std::to_string(item.partition)} {
+        table_(quoted_table(session.dialect, task.options.text("positions"))),
+        topic_id_(task.topic_id),
+        key_{task.options.text("name"), item.topic, std::to_string(item.partition)} {
     try {
       if (is_first && session_.columns_of(table_).empty()) create_table();
       if (!lock()) create();
@@ -36,13 +37,16 @@ class PositionRow {
   }
 
   Statement update() const {
-    std::string offsets;
+    std::string offsets = kTopicMark + topic_id_;
     for (const std::int64_t offset : refused) add_part(offsets, ",", std::to_string(offset));
     return {"UPDATE " + table_ + " SET next_offset=" + at(1) + ",newest_ms=" + at(2) + ",refused=" + at(3) + where(4),
             {std::to_string(position.next), std::to_string(position.newest_ms), offsets, key_[0], key_[1], key_[2]}};
   }
 
  private:
+  /// The list of refused offsets begins with the ID of the topic that they count in, so the table needs no change.
+  static constexpr const char* kTopicMark = "of ";
+
   bool is_mysql() const { return session_.dialect == Dialect::mysql; }
   std::string at(std::size_t number) const { return placeholder(session_.dialect, number); }
   std::string where(std::size_t first) const {
@@ -56,7 +60,12 @@ class PositionRow {
         session_.ask({"SELECT next_offset,newest_ms,refused FROM " + table_ + where(1) + " FOR UPDATE", key_});
     if (rows.empty()) return false;
     position = {std::stoll(rows[0].at(0).value()), std::stoll(rows[0].at(1).value())};
-    for (const std::string& offset : parts_of(rows[0].at(2).value())) refused.push_back(std::stoll(offset));
+    for (const std::string& each : parts_of(rows[0].at(2).value())) {
+      if (!each.starts_with(kTopicMark))
+        refused.push_back(std::stoll(each));
+      else if (each != kTopicMark + topic_id_)
+        position = {};
+    }
     return true;
   }
 
@@ -74,7 +83,7 @@ class PositionRow {
   }
 
   SqlSession& session_;
-  std::string table_;
+  std::string table_, topic_id_;
   Cells key_;
 };
 
@@ -119,8 +128,7 @@ class SqlSink final : public Sink {
     std::vector<Change> changes;
     for (std::size_t index = 0; index < items.size(); ++index) {
       try {
-        changes.push_back(target_->change_of(items[index]));
-        changes.back().index = index;
+        for (Change& each : target_->changes_of(items[index])) changes.emplace_back(std::move(each)).index = index;
       } catch (const Refused& error) {
         rejections_.push_back({index, error.what()});
       }
@@ -150,7 +158,7 @@ class SqlSink final : public Sink {
   }
 
   void write_with_position(std::span<const Item> items, std::span<const Change> changes, bool checks_deferred) {
-    PositionRow row(*session_, options_, items.front(), std::exchange(is_first_, false));
+    PositionRow row(*session_, task_, items.front(), std::exchange(is_first_, false));
     const std::size_t written = row.position.count_written(items);
     for (; !changes.empty() && changes.front().index < written; changes = changes.subspan(1))
       if (std::count(row.refused.begin(), row.refused.end(), items[changes.front().index].offset))
@@ -171,6 +179,7 @@ class SqlSink final : public Sink {
 
   /// By halving, as the runtime would, but within the one transaction that moves the position.
   void write_what_is_taken(std::span<const Change> changes, bool checks_deferred, RefusalRun& refusals) {
+    const std::size_t first = changes.front().index, last = changes.back().index;  // A message's rows stay together.
     try {
       const Statement behind[] = {
           {"SET CONSTRAINTS ALL IMMEDIATE"}, {"SET CONSTRAINTS ALL DEFERRED"}, {"RELEASE SAVEPOINT braid"}};
@@ -178,11 +187,12 @@ class SqlSink final : public Sink {
     } catch (const Refused& error) {
       const Statement back[] = {{"ROLLBACK TO SAVEPOINT braid"}, {"RELEASE SAVEPOINT braid"}};
       session_->run(back);
-      if (changes.size() == 1 && refusals.add(changes[0].index)) throw CutShort(changes[0].index + 1);
-      if (changes.size() == 1) return rejections_.push_back({changes[0].index, error.what()});
+      if (first == last && refusals.add(first)) throw CutShort(first + 1);
+      if (first == last) return rejections_.push_back({first, error.what()});
     }
-    write_what_is_taken(changes.first(changes.size() / 2), checks_deferred, refusals);
-    write_what_is_taken(changes.subspan(changes.size() / 2), checks_deferred, refusals);
+    const auto middle = std::ranges::upper_bound(changes, (first + last) / 2, {}, &Change::index);
+    write_what_is_taken({changes.begin(), middle}, checks_deferred, refusals);
+    write_what_is_taken({middle, changes.end()}, checks_deferred, refusals);
   }
 
   std::unique_ptr<SqlSession> session_;
@@ -208,7 +218,10 @@ std::vector<Option> with_sql_options(std::vector<Option> own) {
   static constexpr Option kOptions[] = {
       {"table", Kind::pattern, "",
        "The `table` or `schema.table`, which may depend on `${topic}`. Alternatively, set `statement`."},
-      {"auto_create", Kind::flag, "false", "Creates the table if it is missing, and adds a column for each new field."},
+      {"auto_create", Kind::flag, "false",
+       "Creates the table if it is missing, and adds a column for each new field. What fits no column goes into "
+       "`_overflow`."},
+      values::kWholeNumbersOption,
       {"columns.*", Kind::pattern, "",
        "A column's value. If none is set, the payload's fields go into the columns of the same name."},
       {"row", Kind::pattern, "",
@@ -238,6 +251,8 @@ Complaint check_sql_options(const Options& options) {
     } catch (const std::invalid_argument& wrong) {
       return {{"truncate", wrong.what()}};
     }
+  if (options.text("whole_numbers") != "double" && !options.flag("auto_create"))
+    return {{"whole_numbers", "applies only to `auto_create`"}};
   if (statement.empty() && !depends_only_on_topic(Pattern(options.text("table"))))
     return {{"table", "its placeholders may use only `topic`"}};
   if (statement.empty()) return {};

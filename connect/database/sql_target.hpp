@@ -21,8 +21,8 @@ class SqlTarget {
   virtual ~SqlTarget() = default;
   /// Called before the changes of each batch are made, outside of any transaction.
   virtual void begin_batch(std::span<const Item>) {}
-  /// Throws Refused.
-  virtual Change change_of(const Item& item) = 0;
+  /// One at least, and several only for a Sparkplug message. Throws Refused.
+  virtual std::vector<Change> changes_of(const Item& item) = 0;
   /// Adds statements that do what these would do one after the other.
   virtual void add_statements(std::span<const Change> changes, std::vector<Statement>& statements) const = 0;
 };

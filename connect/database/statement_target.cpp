@@ -21,7 +21,7 @@ class StatementTarget final : public SqlTarget {
     for (std::size_t i = 0; i < parameters_.size(); ++i) parameters_[i].name = "placeholder " + std::to_string(i + 1);
   }
 
-  Change change_of(const Item& item) override {
+  std::vector<Change> changes_of(const Item& item) override {
     Change change;
     for (const Json& value : pattern_.placeholders(ItemView(item))) {
       Column column = parameters_[change.cells.size()];
@@ -29,7 +29,7 @@ class StatementTarget final : public SqlTarget {
       if (dialect_ == Dialect::mysql && value.get<bool>()) column.type = Column::Type::boolean;
       change.cells.push_back(cell_of(value, Origin::pattern, column, dialect_, conversion_));
     }
-    return change;
+    return {std::move(change)};
   }
 
   void add_statements(std::span<const Change> changes, std::vector<Statement>& statements) const override {

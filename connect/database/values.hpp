@@ -45,7 +45,7 @@ std::optional<Pattern> pattern_if_given(const Options& options, std::string_view
 struct Position {
   std::int64_t next = 0, newest_ms = -1;
 
-  /// The time tells a topic that was made anew, whose offsets begin again.
+  /// The time tells a log that has lost its end, and has given those offsets to other records.
   bool has(const Item& item) const { return item.offset < next && item.time_ms <= newest_ms; }
   /// How many at the front of a batch have been written before.
   std::size_t count_written(std::span<const Item> items) const;

@@ -30,13 +30,21 @@ struct Item {
   std::optional<std::string> key = {}, value = {};  ///< the key of what came over MQTT is its name
   std::vector<std::pair<std::string, std::string>> headers = {};
   std::int64_t time_ms = -1;  ///< since 1970
-  /// With `topic` its identity, the same at each try: a target that has keys takes it once.
+  /// Where it is read, which is the same at each try. For a replayed dead letter, this is a place among those.
   std::int32_t partition = -1;
   std::int64_t offset = -1;
   /// The type marks (model/logical_type.hpp) of a value and a key that were decoded to JSON.
   std::string value_types = {}, key_types = {};
   /// The type that the Schema Registry has for the value (schemas/row_type.hpp), if any.
   std::shared_ptr<const Json> row_type = {};
+  /// Where a replayed dead letter was first read. The offset is -1 for any other item.
+  std::int32_t first_partition = -1;
+  std::int64_t first_offset = -1;
+  bool is_sparkplug = false;  ///< The value is a decoded Sparkplug message (formats/sparkplug.hpp).
+
+  /// With `topic`, these are its identity: a target that has keys takes it once.
+  std::int32_t own_partition() const { return first_offset < 0 ? partition : first_partition; }
+  std::int64_t own_offset() const { return first_offset < 0 ? offset : first_offset; }
 };
 
 /// The target is away, or refuses everything, as with a wrong password. The driver is destroyed, and after a pause
@@ -124,6 +132,8 @@ struct Task {
   std::function<void(std::string)> report_gap = {};
   /// A sink has left out a field, because the target has no column for it.
   std::function<void(std::string_view)> report_ignored_field = {};
+  /// A sink has put a field into its table's overflow column.
+  std::function<void(std::string_view)> report_overflow = {};
   /// Something that the operator should know, but that loses nothing yet.
   std::function<void(std::string)> warn = {};
 
@@ -142,6 +152,10 @@ class Sink {
   /// Returns when the target has, as durably as it can, all but what it has rejected. One item at least, all of one
   /// partition, in its order. After a crash a batch begins where it began before, and may be longer or shorter.
   virtual std::vector<Rejection> write(std::span<const Item> items) = 0;
+
+  /// Throws Unavailable if the target lacks something that the options name, or warns if that may come by itself.
+  /// It changes nothing there.
+  virtual void probe() {}
 
   // These two are called only if Driver::is_transactional.
   /// Makes all writes since the last commit durable at once. It is also called without any write, after opening.
@@ -163,6 +177,8 @@ class Source {
   virtual Fetched fetch(std::size_t most_items, std::size_t most_bytes) = 0;
   /// All that was fetched is durable here, and the other side may forget it. When that fails the driver is destroyed.
   virtual void acknowledge() {}
+  /// As for a sink.
+  virtual void probe() {}
   /// False if the other side drops messages while this source does not fetch. Such a source never holds its position.
   virtual bool can_wait() const { return true; }
 };
@@ -182,7 +198,7 @@ struct Unproven : std::runtime_error {
 struct Driver {
   std::string_view family, about;
   std::span<const Option> options;
-  /// One of the two. They connect and log in, and change nothing over there: `probe` is this and no more.
+  /// One of the two. They connect and log in, and change nothing over there.
   std::unique_ptr<Sink> (*open_sink)(const Task& task) = nullptr;
   std::unique_ptr<Source> (*open_source)(const Task& task, std::string_view position) = nullptr;
   /// What a schema cannot say: the name of an option and what is wrong with it, or nothing. Asks nobody.
@@ -190,8 +206,8 @@ struct Driver {
   /// In the place of the two above, for a source that is called. It is answered when the items are durable, or with 400
   /// when this throws Refused.
   std::vector<Item> (*take_call)(const Task& task, const Call& call) = nullptr;
-  /// Of a sink: a batch takes the place of one that began where it begins. Then none goes beyond the end of such a one.
-  bool replaces = false;
+  /// Of a sink: it knows a batch that comes again by its content. So a repeated batch ends where it ended before.
+  bool repeats_exactly = false;
   /// Of a sink that cannot delete: a tombstone that it rejects is skipped, and is no dead letter.
   bool skips_tombstones = false;
   /// Throws Unavailable if this node lacks something that the driver needs, such as a folder or a library. It neither

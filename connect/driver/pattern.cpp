@@ -56,9 +56,9 @@ struct ItemView::Inside final : rules::Message {
       case Field::timestamp:
         return number(item.time_ms);
       case Field::partition:
-        return number(item.partition);
+        return number(item.own_partition());
       case Field::offset:
-        return number(item.offset);
+        return number(item.own_offset());
       default:
         return {};
     }

@@ -2,7 +2,7 @@
 //
 // Files that grow, one series of them for each partition and folder. Before a batch is appended, a note says how long
 // its files are and will be. A batch that comes again finds its own note, and cuts them back: so it is there once.
-// Parquet cannot grow, and is named and replaced as objects are.
+// Parquet cannot grow, and is named as objects are.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -38,19 +38,29 @@ class FileSink final : public Sink {
     if (layout_.can_append())
       append_parts(directory, layout_.parts_of(items, rejected), items, rejected);
     else
-      for (const Layout::Whole& whole : layout_.files_of(items, rejected)) replace_file(directory, whole);
+      for (const Layout::Whole& whole : layout_.files_of(items, rejected)) add_file(directory, whole);
     return rejected;
   }
 
  private:
+  static std::string place_of(const Item& item) {
+    return std::to_string(item.offset) + ' ' + std::to_string(item.time_ms);
+  }
+
   /// Two connectors may share a folder.
   std::string own(const std::string& name) const {
     return objects::percent_encoded(task_.options.text("name")) + '+' + name;
   }
 
-  void replace_file(const File& directory, const Layout::Whole& whole) const {
+  void add_file(const File& directory, const Layout::Whole& whole) const {
     const File folder = directory.folder(whole.folder, true);
-    const std::string name = own(whole.name), unfinished = objects::new_hidden_name();
+    const std::string unfinished = objects::new_hidden_name();
+    std::string name = own(whole.name);
+    if (S_ISREG(folder.facts_of(name).st_mode)) {
+      const File there = folder.file(name, O_RDONLY);
+      if (there && there.read_at(0, whole.content.size() + 1) == whole.content.view()) return folder.sync();
+      name = own(whole.second_name());
+    }
     try {
       const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_EXCL);
       file.write_at(0, whole.content.view());
@@ -68,7 +78,7 @@ class FileSink final : public Sink {
                     std::vector<Rejection>& rejected) {
     // With the time, since a topic that is made anew has the same offsets.
     const std::string stem = own(formats::stem_of(items[0])),
-                      batch = std::to_string(items[0].offset) + ' ' + std::to_string(items[0].time_ms);
+                      batch = place_of(items.front()) + " to " + place_of(items.back());
     const File note = directory.file('.' + stem + "note", O_RDWR | O_CREAT);
     if (::flock(note.descriptor(), LOCK_EX | LOCK_NB) != 0)
       throw Unavailable(note.path() + ": another task is still writing");
@@ -107,7 +117,9 @@ class FileSink final : public Sink {
   /// Of another batch only what was left in half. One that goes elsewhere now is read again on purpose.
   void undo(const File& directory, const File& note, const std::string& batch) const {
     const Json said = parse_json(note.read_at(0, note.size())).value_or({});
-    const bool comes_again = said.text("batch") == batch && (!said.find("place") || said.text("place") == place());
+    // A note of version 0.1.0 has only the first message.
+    const bool is_same = said.text("batch") == batch || batch.starts_with(said.text("batch") + " to ");
+    const bool comes_again = is_same && (!said.find("place") || said.text("place") == place());
     for (const Json& each : said.items("files")) {
       const std::string name = each.text("name");
       const File folder = directory.folder(each.text("folder"));
@@ -167,7 +179,7 @@ const Driver& file_driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<FileSink>(task); },
       .check = check_files,
-      .replaces = true,
+      .repeats_exactly = true,
       .skips_tombstones = true,
       .check_node = require_directory};
   return driver;

@@ -109,8 +109,7 @@ class SftpSink final : public Sink {
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
-    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected))
-      upload(directory_ + whole.folder, whole.name, whole.content.view());
+    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected)) upload(whole);
     return rejected;
   }
 
@@ -159,21 +158,26 @@ class SftpSink final : public Sink {
     if (result != CURLE_OK) throw Unavailable(libcurl().curl_easy_strerror(result) + std::string(": ") + error_);
   }
 
-  void upload(const std::string& folder, const std::string& name, std::string_view content) {
+  void upload(const formats::Layout::Whole& whole) {
     remove_unnamed_file();
+    const std::string folder = directory_ + whole.folder;
+    const std::string_view content = whole.content.view();
     unnamed_file = folder + objects::new_hidden_name();
-    const std::string path = folder + name, rename = "rename" + as_argument(unnamed_file) + as_argument(path);
     rest_ = content;
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
     has_close_failed_ = false;
     expect_done(perform(Way::up, unnamed_file));
     if (has_close_failed_)
       throw Unavailable("the file cannot be closed: the server is out of space or has disconnected");
-    CURLcode result = perform(Way::neither, directory_, {rename});
+    const auto rename_to = [&](const std::string& name) {
+      return perform(Way::neither, directory_, {"rename" + as_argument(unnamed_file) + as_argument(folder + name)});
+    };
     // SFTP renames onto nothing that is there.
+    CURLcode result = rename_to(whole.name);
     if (result == CURLE_QUOTE_ERROR) {
-      if (has_content(path, content)) return remove_unnamed_file();
-      result = perform(Way::neither, directory_, {"*rm" + as_argument(path), rename});
+      if (has_content(folder + whole.name, content)) return remove_unnamed_file();
+      result = rename_to(whole.second_name());
+      if (result == CURLE_QUOTE_ERROR && is_there(folder + whole.second_name())) return remove_unnamed_file();
     }
     expect_done(result);
     unnamed_file.clear();
@@ -187,6 +191,14 @@ class SftpSink final : public Sink {
     if (result == CURLE_WRITE_ERROR || result == CURLE_REMOTE_ACCESS_DENIED) return false;
     if (result != CURLE_OK) throw Unavailable(renaming + "; then: " + error_);
     return rest_.empty();
+  }
+
+  bool is_there(const std::string& path) {
+    const std::string renaming = error_;
+    rest_ = {};
+    const CURLcode result = perform(Way::down, path);
+    if (result == CURLE_OK || result == CURLE_WRITE_ERROR || result == CURLE_REMOTE_ACCESS_DENIED) return true;
+    throw Unavailable(renaming + "; then: " + error_);
   }
 
   void remove_unnamed_file() {
@@ -235,7 +247,7 @@ const Driver& sftp_driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SftpSink>(task); },
       .check = check_sftp,
-      .replaces = true,
+      .repeats_exactly = true,
       .skips_tombstones = true,
       .check_node = [](const Options&) { libcurl(); }};
   return driver;

@@ -67,6 +67,7 @@ class SqliteSink final : public Sink {
     open_database();
     run("BEGIN IMMEDIATE");
     const Statement insert = prepare_insert();
+    converts_text_ = find_numeric_columns();
     std::vector<Rejection> rejected;
     for (std::size_t i = 0; i < items.size(); ++i) try {
         insert_row(insert.get(), items[i]);
@@ -83,7 +84,29 @@ class SqliteSink final : public Sink {
     return rejected;
   }
 
+  void probe() override {
+    if (open_directory(task_).facts_of(task_.options.text("file")).st_ino == 0) return;
+    open_database();
+    const char* const table = task_.options.text("table").c_str();
+    if (sqlite3_table_column_metadata(database_.get(), nullptr, table, nullptr, nullptr, nullptr, nullptr, nullptr,
+                                      nullptr) == SQLITE_OK)
+      prepare_insert();
+  }
+
  private:
+  /// Returns for each column whether the table would make a number of a text that looks like one.
+  std::vector<bool> find_numeric_columns() const {
+    std::vector<bool> found;
+    for (const Column& column : rows_.columns().empty() ? std::vector<Column>{{"value"}} : rows_.columns()) {
+      const char* type = nullptr;
+      sqlite3_table_column_metadata(database_.get(), nullptr, task_.options.text("table").c_str(), column.name.c_str(),
+                                    &type, nullptr, nullptr, nullptr, nullptr);
+      const auto has = [type](const char* pattern) { return sqlite3_strlike(pattern, type, 0) == 0; };
+      found.push_back(type && *type != '\0' && (has("%INT%") || !(has("%CHAR%") || has("%TEXT%") || has("%LOB%"))));
+    }
+    return found;
+  }
+
   [[noreturn]] void fail() const {
     throw Unavailable(task_.options.text("file") + ": " + sqlite3_errmsg(database_.get()));
   }
@@ -133,8 +156,14 @@ class SqliteSink final : public Sink {
     if (columns.empty() && !item.value && cells[0] == Json("")) cells[0] = Json();
     for (std::size_t i = 0; i < columns.size(); ++i)
       if (is_stored_as_text(cells[i], columns[i])) cells[i] = formats::text_of_cell(cells[i], columns[i]);
+    for (std::size_t i = 0; i < cells.size(); ++i)
+      if (const auto* text = cells[i].get<std::string>(); text && converts_text_[i])
+        if (const auto number = Decimal::parse(*text);
+            number && !(is_json_number(*text) && (number->fits_double() || number->to_integer())))
+          throw Refused("the table would store '" + (columns.empty() ? "value" : columns[i].name) +
+                        "' as another number");
     cells.emplace_back(item.topic);
-    for (const std::int64_t number : {std::int64_t{item.partition}, item.offset, item.time_ms})
+    for (const std::int64_t number : {std::int64_t{item.own_partition()}, item.own_offset(), item.time_ms})
       cells.emplace_back(number);
     sqlite3_reset(insert);
     for (std::size_t i = 0; i < cells.size(); ++i) bind_cell(insert, static_cast<int>(i + 1), cells[i]);
@@ -150,6 +179,7 @@ class SqliteSink final : public Sink {
   const formats::RowConverter rows_;
   Database database_{nullptr, sqlite3_close_v2};
   ino_t inode_ = 0;
+  std::vector<bool> converts_text_;
 };
 
 Complaint check_sqlite(const Options& options) try {

@@ -6,7 +6,10 @@
 #include "config/units.hpp"
 #include "connect/driver/refusal_run.hpp"
 #include "connect/formats/parquet.hpp"
+#include "connect/http/client.hpp"
+#include "model/utf8.hpp"
 #include "objects/http.hpp"
+#include "objects/names.hpp"
 
 namespace braid::connect::formats {
 namespace {
@@ -58,7 +61,8 @@ Layout::Layout(const Task& task)
       path_(task.options.text("path")),
       record_(task.options),
       rows_(parse_columns(task.options.text("columns")), values::Conversion(task.options), task.report_ignored_field),
-      escapes_formulas_(task.options.flag("escape_formulas")) {}
+      escapes_formulas_(task.options.flag("escape_formulas")),
+      escapes_path_(task.options.flag("escape_path")) {}
 
 std::string Layout::csv_line_of(const std::vector<Json>& cells) const {
   std::string line;
@@ -76,6 +80,8 @@ std::vector<Option> Layout::options_with(std::vector<Option> own) {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
       {"path", pattern, "${topic}", "The folder for a message. %Y, %m, %d, %H and %M come from its timestamp, in UTC."},
+      {"escape_path", flag, "true",
+       "Percent-encodes what a message contributes to `path`. If false, a `/` in that makes folders."},
       {"format", choice, "jsonl", "The file format. With `text`, each message is one unchanged line.",
        "jsonl csv text parquet"},
       {"compression", choice, "none", "The compression codec. Snappy is for Parquet only.", "none gzip zstd snappy"},
@@ -125,6 +131,11 @@ Layout::Whole Layout::whole_of(const Part& part, std::span<const Item> items, st
   return {part.folder, stem_of(first) + padded(first.offset, 19) + extension(), std::move(content)};
 }
 
+std::string Layout::Whole::second_name() const {
+  const std::size_t extension = name.find('.', name.rfind('+'));
+  return std::string(name).insert(extension, '+' + objects::hex_of(http::sha256_of(content.view()).substr(0, 8)));
+}
+
 std::vector<Layout::Whole> Layout::files_of(std::span<const Item> items, std::vector<Rejection>& rejected) const {
   std::vector<Whole> files;
   for (const Part& part : parts_of(items, rejected))
@@ -133,7 +144,7 @@ std::vector<Layout::Whole> Layout::files_of(std::span<const Item> items, std::ve
   return files;
 }
 
-/// What a message says cannot lead to another level.
+/// What a message says cannot lead out of the folder that the path begins with.
 std::string Layout::folder_of(const Item& item) const {
   const std::vector<Json> values = path_.placeholders(ItemView(item));
   std::string path, folder;
@@ -141,7 +152,11 @@ std::string Layout::folder_of(const Item& item) const {
     append_dated(path, path_.literals()[i], item.time_ms);
     if (i == values.size()) break;
     const std::string text = plain_text_of(values[i]);
-    path += text.empty() ? "null" : objects::percent_encoded(text);
+    if (!escapes_path_ && (!is_utf8(text) || std::ranges::any_of(text, [](unsigned char c) { return c < ' '; })))
+      throw Refused("its path is not text");
+    path += values[i].get<std::nullptr_t>() || (escapes_path_ && text.empty()) ? "null"
+            : escapes_path_                                                    ? objects::percent_encoded(text)
+                                                                               : text;
   }
   if (path.size() > kLongestPath) throw Refused("its path is too long");
   for (const std::string_view name : formats::parts_of(path, "/")) {
@@ -193,7 +208,7 @@ Bytes Layout::content_of(const Part& part, std::span<const Item> items, bool is_
 }
 
 Bytes Layout::parquet_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const {
-  ParquetWriter given(rows_);
+  ParquetRows given(rows_);
   InferredColumns inferred(rows_.conversion());
   std::vector<Json::Object> waiting;  // for their columns to be known
   for (const std::size_t index : part.indexes) try {
@@ -208,7 +223,7 @@ Bytes Layout::parquet_of(const Part& part, std::span<const Item> items, std::vec
       rejected.push_back({index, why.what()});
     }
   if (waiting.empty()) return given.rows() ? given.finish(codec_) : Bytes();
-  ParquetWriter writer(RowConverter(inferred.columns(), rows_.conversion()));
+  ParquetRows writer(RowConverter(inferred.columns(), rows_.conversion()));
   for (const Json::Object& row : waiting) writer.add(row);
   return writer.finish(codec_);
 }

@@ -2,10 +2,9 @@
 //
 // How a batch becomes objects or files: which folder each message goes to, and in which format.
 //
-// What goes to one folder is named by the first of its offsets. A batch that comes again begins where it began, so the
-// first message of each folder is again the first of a part, in this batch or a later one: every part that was written
-// is replaced, and nothing is there twice. Nor does it go beyond where it ended (`Driver::replaces`), so nothing is
-// lost if the first try arrives last.
+// What goes to one folder is named by the first of its offsets. A batch that comes again has the same messages
+// (`Driver::repeats_exactly`), so it finds its own content under that name. Another content there is from before a
+// reset, a restore or the topic's recreation. It stays, and the new file's name gets a digest of its content.
 #pragma once
 
 #include "connect/formats/columns.hpp"
@@ -36,6 +35,8 @@ class Layout {
   struct Whole {
     std::string folder, name;
     Bytes content;
+    /// For when `name` has another content.
+    std::string second_name() const;
   };
   /// The files of a batch, except those whose messages are all rejected. Throws CutShort.
   std::vector<Whole> files_of(std::span<const Item> items, std::vector<Rejection>& rejected) const;
@@ -53,7 +54,7 @@ class Layout {
   const Pattern path_;
   const Record record_;
   const RowConverter rows_;
-  const bool escapes_formulas_;
+  const bool escapes_formulas_, escapes_path_;
 };
 
 /// "orders+3+". No folder that a message names has a '+'.

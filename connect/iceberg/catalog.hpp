@@ -13,6 +13,12 @@ struct TableVersion {
   Json metadata;
 };
 
+/// Reads the property `gc.enabled` as Java does.
+inline bool allows_garbage_collection(const Json& metadata) {
+  const Json* const properties = metadata.find("properties");
+  return !properties || !properties->find("gc.enabled") || is_same_name(properties->text("gc.enabled"), "true");
+}
+
 /// What one commit changes.
 struct TableChange {
   std::optional<Json> schema = {};  ///< It becomes the current schema.
@@ -47,9 +53,9 @@ std::unique_ptr<Catalog> open_folder_catalog(const Warehouse& warehouse);
 /// Deletes the files of that catalog, after which the table does not exist.
 void drop_from_folder_catalog(const Warehouse& warehouse);
 /// The Iceberg REST catalog at `catalog.url`.
-std::unique_ptr<Catalog> open_rest_catalog(const Task& task, const Warehouse& warehouse);
+std::unique_ptr<Catalog> open_rest_catalog(const Task& task, Warehouse& warehouse);
 
-inline std::unique_ptr<Catalog> open_catalog(const Task& task, const Warehouse& warehouse) {
+inline std::unique_ptr<Catalog> open_catalog(const Task& task, Warehouse& warehouse) {
   if (task.options.text("catalog.url").empty()) return open_folder_catalog(warehouse);
   return open_rest_catalog(task, warehouse);
 }

@@ -1,8 +1,11 @@
 // Braid, Apache-2.0.
 //
 // How a table gets new columns: from its definition, from a registered schema, or from the values of a message. These
-// functions change a tree of fields, of which the caller makes a new Schema. They throw Refused for an unusable name.
+// functions change a tree of fields, of which the caller makes a new Schema. The first two throw Refused for an
+// unusable name.
 #pragma once
+
+#include <set>
 
 #include "connect/iceberg/schema.hpp"
 
@@ -14,21 +17,29 @@ bool add_declared_fields(Field& table, const Field& declared);
 /// Adds the fields of `registered` that `table` lacks, and leaves the others as they are.
 bool add_registered_fields(Field& table, const Field& registered);
 
-struct Inference {
-  bool are_whole_numbers_doubles = false;
-  /// An inferred long with a higher ID than this is in no file yet, so it can still become a double.
-  std::int32_t last_written_id = 0;
+/// Adds the IDs of the fields of `table` that `declared` names.
+void add_declared_ids(const Field& table, const Field& declared, std::set<std::int32_t>& ids);
 
-  bool may_widen(const Field& field) const {
-    return field.kind == Kind::int64 && field.is_inferred && (field.id == 0 || field.id > last_written_id);
-  }
-  /// Adds the fields that `value` needs.
-  void add_fields(Field& field, const Json& value, int depth = 0) const;
+struct Inference {
+  bool are_whole_numbers_doubles = true;
+  /// The IDs of the declared fields, for which a misfit is a dead letter.
+  std::set<std::int32_t> declared = {};
+  /// The IDs of other longs that cannot become doubles.
+  std::set<std::int32_t> fixed = {};
+
+  /// Whether the value is a fraction that makes a double of the field.
+  bool widens(const Field& field, const Json& value) const;
+  /// Adds the fields that `value` needs, with at most `room` leaves, and reduces that. A long that it widens loses its
+  /// ID, because Iceberg cannot change that type.
+  void add_fields(Field& field, const Json& value, std::size_t& room, int depth = 0) const;
 
  private:
-  Field field_for(const Json& value, int depth) const;
-  Field number_field_for(const Json& value) const;
+  /// Nothing if it would be a struct without fields.
+  std::optional<Field> field_for(const Json& value, std::size_t& room, int depth) const;
+  std::optional<Field> leaf_for(const Json& value) const;
 };
+
+bool is_usable_name(std::string_view name);
 
 /// False for a null, and for lists and objects that hold nothing else. Those give no hint of a type.
 bool has_type(const Json& value);

@@ -19,9 +19,9 @@ void Compactor::merge(std::int64_t quiet_since) {
   // Merging would bring back the rows that delete files remove.
   if (table_.has_delete_files()) return;
   std::map<Partition, Files> by_partition;
-  for (const ManifestEntry& each : table_.open_files())
-    if (each.bytes < table_.large_file_bytes() && !unreadable_.contains(each.path))
-      by_partition[each.partition].push_back(&each);
+  for (const ManifestEntry* each : table_.own_files())
+    if (each->bytes < table_.large_file_bytes() && !unreadable_.contains(each->path))
+      by_partition[each->partition].push_back(each);
 
   const std::int32_t current = table_.partitioning().partition_of(1000 * wall_clock_ms());
   const std::int64_t deadline_ms = http::steady_ms() + kLongestMergeMs;
@@ -32,12 +32,49 @@ void Compactor::merge(std::int64_t quiet_since) {
         partition && *partition < current &&
         std::ranges::all_of(files, [=](const ManifestEntry* it) { return it->sequence <= quiet_since; });
     const Files chosen = choose(files, is_finished);
-    auto merged = chosen.empty() ? std::nullopt : rewrite(chosen);
+    auto merged = chosen.empty() ? std::nullopt : rewrite(chosen, *table_.schema());
     if (!merged) continue;
     commit.added.push_back(std::move(*merged));
     for (const ManifestEntry* each : chosen) commit.removed.insert(each->path);
   }
   if (!commit.added.empty()) table_.commit(std::move(commit));
+}
+
+void Compactor::expire_rows() {
+  const std::int64_t keep_ms = task_.options.number("rows.keep");
+  if (keep_ms == 0) return;
+  const std::int32_t oldest = table_.partitioning().partition_of(1000 * (wall_clock_ms() - keep_ms));
+  Table::Commit commit{table_.schema()};
+  for (const ManifestEntry* each : table_.own_files())
+    if (each->partition && *each->partition < oldest) commit.removed.insert(each->path);
+  if (!commit.removed.empty()) table_.commit(std::move(commit));
+}
+
+bool Compactor::can_widen(std::int32_t field_id) {
+  if (!table_.schema()->find_leaf(field_id)) return true;
+  bool is_exact = table_.is_all_own();
+  for (const ManifestEntry* file : table_.own_files()) try {
+      if (task_.is_ending) throw Unavailable("the task is ending");
+      if (!is_exact) break;
+      table_.renew_access();
+      read_data_file(table_.read(file->path), *table_.schema(),
+                     [&](const RowGroup& group) { is_exact &= group.can_widen(field_id); });
+    } catch (const Unreadable&) {
+      return false;
+    }
+  return is_exact;
+}
+
+void Compactor::widen(const SchemaRef& schema) {
+  Table::Commit commit{schema};
+  for (const ManifestEntry* file : table_.own_files()) {
+    if (task_.is_ending) throw Unavailable("the task is ending");
+    auto rewritten = rewrite({file}, *schema);
+    if (!rewritten) throw Unavailable(file->path + " cannot be rewritten");
+    commit.added.push_back(std::move(*rewritten));
+    commit.removed.insert(file->path);
+  }
+  table_.commit(std::move(commit));
 }
 
 /// While a partition grows, a file is merged only with others that together are three times as large. So a row is
@@ -56,9 +93,9 @@ Compactor::Files Compactor::choose(Files small_files, bool is_finished) const {
   return small_files;
 }
 
-std::optional<ManifestEntry> Compactor::rewrite(Files files) {
+std::optional<ManifestEntry> Compactor::rewrite(Files files, const Schema& schema) {
+  table_.renew_access();
   std::ranges::sort(files, {}, &ManifestEntry::sequence);
-  const Schema& schema = *table_.schema();
   DataFileWriter writer(schema);
   RowGroup pending;
   const auto flush = [&] {
@@ -69,7 +106,8 @@ std::optional<ManifestEntry> Compactor::rewrite(Files files) {
   flush();
   for (const ManifestEntry* file : files) try {
       std::int64_t rows = 0;
-      read_data_file(table_.read(file->path), schema, [&](const RowGroup& group) {
+      read_data_file(table_.read(file->path), *table_.schema(), [&](RowGroup group) {
+        group.conform_to(schema);
         rows += static_cast<std::int64_t>(group.rows);
         if (pending.bytes() + group.bytes() > kRowGroupBytes) flush();
         pending.append(group);
@@ -103,6 +141,7 @@ std::vector<std::string> Cleaner::find_unneeded_files() const {
   const auto current = table_.catalog().load();
   if (!current || current->metadata.text("table-uuid") != table_.version().metadata.text("table-uuid"))
     throw Unavailable("the table was dropped");
+  if (!allows_garbage_collection(current->metadata)) return {};
   const std::int64_t sequence = formats::number_in(current->metadata, "last-sequence-number");
 
   std::map<std::string, std::string> candidates;

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What keeps a table fast and small: merging its small files, and deleting the files that no snapshot needs.
+// What keeps a table fast and small: merging its small files, removing old rows, and deleting the files that no
+// snapshot needs.
 #pragma once
 
 #include <map>
@@ -19,11 +20,17 @@ class Compactor {
   /// Merges the files that are due, for a few seconds at most. A partition whose time is over, and which has had no
   /// write after the sequence number `quiet_since`, is merged into as few files as possible.
   void merge(std::int64_t quiet_since);
+  /// Removes the partitions whose time has ended before `rows.keep`.
+  void expire_rows();
+  /// Whether all files can be rewritten with doubles for this column of longs, without changing a value.
+  bool can_widen(std::int32_t field_id);
+  /// Commits a schema in which doubles replace longs, together with all files in that form.
+  void widen(const SchemaRef& schema);
 
  private:
   using Files = std::vector<const ManifestEntry*>;
   Files choose(Files small_files, bool is_finished) const;
-  std::optional<ManifestEntry> rewrite(Files files);
+  std::optional<ManifestEntry> rewrite(Files files, const Schema& schema);
 
   const Task& task_;
   Table& table_;

@@ -4,14 +4,11 @@
 #include <algorithm>
 
 #include "codecs/mqtt/topic.hpp"
-#include "connect/database/values.hpp"
 #include "connect/http/client.hpp"
 #include "model/utf8.hpp"
 
 namespace braid::connect::iceberg {
 namespace {
-
-constexpr const char* kValueColumn = "value";
 
 std::string as_text(const std::string& bytes) {
   return is_utf8(bytes) ? bytes : "base64:" + http::base64_of(bytes);
@@ -36,8 +33,8 @@ Json::Object message_fields(const Item& item) {
   if (item.time_ms >= 0)
     fields.emplace_back(kTimeColumn, item.time_ms).second.set_logical_type(LogicalType::timestamp_ms);
   fields.emplace_back("_topic", item.topic);
-  fields.emplace_back("_partition_id", item.partition);
-  fields.emplace_back("_offset", item.offset);
+  fields.emplace_back("_partition_id", item.own_partition());
+  fields.emplace_back("_offset", item.own_offset());
   if (item.key) fields.emplace_back("_key", as_text(*item.key));
   if (has_mqtt_topic(item)) fields.emplace_back("_mqtt_topic", *item.key);
   fields.emplace_back("_headers", headers_of(item));
@@ -50,7 +47,7 @@ const Field& message_columns() {
   // Spark reserves the name _partition.
   static const Field columns = parse_declared_columns(
       "_time timestamp, _topic string, _partition_id int, _offset long, _key string, _mqtt_topic string, "
-      "_headers map<string, string>");
+      "_headers map<string, string>, _overflow string");
   return columns;
 }
 
@@ -65,26 +62,26 @@ bool RowMaker::is_reserved(std::string_view name) const {
          std::ranges::any_of(kOfIceberg, [name](std::string_view each) { return is_same_name(each, name); });
 }
 
-Row RowMaker::row_of(const Item& item) const {
-  Json value = read_document(item.value ? std::string_view(*item.value) : "", item.value_types);
-  Json::Object row;
-  if (value.get<Json::Object>() && value.logical_type() == LogicalType::none)
-    row = database::fields_of(std::move(value));
-  else
-    row.emplace_back(kValueColumn, std::move(value));
+std::vector<Row> RowMaker::rows_of(const Item& item, values::ValueColumn value_column) const {
+  Json::Object added;
   if (!fields_.empty()) {
     const ItemView view(item);
-    for (const auto& field : fields_) {
-      Json computed = field.second.value(view);
-      if (computed.get<std::string>() && !is_utf8(*computed.get<std::string>()))
-        throw Refused("'" + field.first + "' is not UTF-8");
-      std::erase_if(row, [&](const Json::Member& each) { return is_same_name(each.first, field.first); });
-      row.emplace_back(field.first, std::move(computed));
-    }
+    for (const auto& [name, pattern] : fields_)
+      if (const auto* text = added.emplace_back(name, pattern.value(view)).second.get<std::string>();
+          text && !is_utf8(*text))
+        throw Refused("'" + name + "' is not UTF-8");
   }
-  for (Json::Member& each : row)
-    while (is_reserved(each.first)) each.first += '_';
-  return {std::move(row), message_fields(item)};
+  std::vector<Row> rows;
+  for (Json::Object& row : values::rows_of_message(item, value_column)) {
+    for (const Json::Member& field : added) {
+      std::erase_if(row, [&](const Json::Member& each) { return is_same_name(each.first, field.first); });
+      row.push_back(field);
+    }
+    for (Json::Member& each : row)
+      while (is_reserved(each.first)) each.first += '_';
+    rows.push_back({std::move(row), message_fields(item)});
+  }
+  return rows;
 }
 
 Field RowMaker::columns_of(const Json& row_type) const {
@@ -93,7 +90,7 @@ Field RowMaker::columns_of(const Json& row_type) const {
   if (type && type->kind == Kind::structure)
     columns = std::move(*type);
   else if (type)
-    columns.children.emplace_back(std::move(*type)).name = kValueColumn;
+    columns.children.emplace_back(std::move(*type)).name = values::kValueColumn;
   for (Field& each : columns.children)
     while (is_reserved(each.name)) each.name += '_';
   return columns;

@@ -5,12 +5,13 @@
 
 #include "connect/formats/record.hpp"
 #include "connect/iceberg/schema.hpp"
+#include "connect/values/message_rows.hpp"
 
 namespace braid::connect::iceberg {
 
 inline constexpr const char* kTimeColumn = "_time";
 
-/// The columns for a message's time, topic, partition, offset, key and headers.
+/// The columns for a message's time, topic, partition, offset, key and headers, and for the overflow.
 const Field& message_columns();
 
 struct Row {
@@ -23,8 +24,8 @@ class RowMaker {
   /// A field that has the name of a message column or of `partition_field` gets an underscore at its end.
   RowMaker(const Options& options, std::string partition_field);
 
-  /// A value that is not an object goes into the column `value`. Throws Refused.
-  Row row_of(const Item& item) const;
+  /// Throws Refused only if one of the option `fields` fails.
+  std::vector<Row> rows_of(const Item& item, values::ValueColumn value_column) const;
   /// The columns for values of a registered type. It has no children if the type says nothing.
   Field columns_of(const Json& row_type) const;
   bool is_reserved(std::string_view name) const;

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The data files of a table: Parquet with field IDs and nested columns. Each column of a row group is one page, with
-// run-length encoded levels, PLAIN values, zstd and a checksum. The reader, which merging needs, accepts only that
-// form.
+// Parquet files, for tables and for all other sinks. Each column of a row group is one page, with run-length encoded
+// levels, PLAIN values and a checksum. The reader, which merging needs, accepts only that form, with field IDs and
+// zstd.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 
 #include "connect/iceberg/row_group.hpp"
 #include "model/byte_io.hpp"
+#include "model/compression.hpp"
 
 namespace braid::connect::iceberg {
 
@@ -26,9 +27,15 @@ struct ColumnMetrics {
   std::optional<std::string> lower = {}, upper = {};  ///< In Iceberg's single-value serialization.
 };
 
+struct FileStyle {
+  Compression codec = Compression::zstd;  ///< None, snappy, gzip or zstd.
+  /// A file outside a table has none, or a table that imports it would match its columns by them.
+  bool has_field_ids = true;
+};
+
 class DataFileWriter {
  public:
-  explicit DataFileWriter(const Schema& schema);
+  explicit DataFileWriter(const Schema& schema, FileStyle style = {});
 
   /// The group must have rows, and conform to the schema.
   void add(const RowGroup& group);
@@ -45,6 +52,7 @@ class DataFileWriter {
   struct Chunk {
     std::size_t position = 0, plain_bytes = 0, packed_bytes = 0;
     Statistics statistics = {};
+    Compression codec = Compression::zstd;
   };
 
  private:
@@ -55,13 +63,14 @@ class DataFileWriter {
   Chunk write_chunk(const Field& leaf, const ColumnData& column);
 
   const Schema& schema_;
+  const FileStyle style_;
   ByteWriter out_;
   std::vector<Group> groups_;
   std::int64_t rows_ = 0;
 };
 
 /// Calls `take` with each row group, conformed to the schema. Throws Unreadable.
-void read_data_file(const Bytes& file, const Schema& schema, const std::function<void(const RowGroup&)>& take);
+void read_data_file(const Bytes& file, const Schema& schema, const std::function<void(RowGroup)>& take);
 
 inline constexpr std::string_view kParquetMagic = "PAR1";
 std::uint32_t page_checksum(std::string_view page);

@@ -83,8 +83,7 @@ std::vector<const Field*> match_columns(const ThriftValue& elements, const Schem
     }
     open.push_back(level);
     if (element.find(5)) continue;
-    const auto found = std::ranges::find(schema.leaves(), element.at(9).number, &Field::id);
-    const Field* leaf = fields.emplace_back(found == schema.leaves().end() ? nullptr : *found);
+    const Field* leaf = fields.emplace_back(schema.find_leaf(static_cast<std::int32_t>(element.at(9).number)));
     expect_readable(!leaf || (element.at(1).number == static_cast<int>(physical_type(*leaf)) &&
                               (!element.find(2) || element.size_at(2) == value_width(*leaf)) &&
                               level.definition == leaf->definition && level.repetition == leaf->repetition));
@@ -145,7 +144,7 @@ ColumnData read_column(const Bytes& file, const ThriftValue& chunk, const Field&
 
 }  // namespace
 
-void read_data_file(const Bytes& file, const Schema& schema, const std::function<void(const RowGroup&)>& take) {
+void read_data_file(const Bytes& file, const Schema& schema, const std::function<void(RowGroup)>& take) {
   constexpr std::size_t kTailBytes = 8;
   expect_readable(file.size() > kTailBytes && file.view().ends_with(kParquetMagic));
   const std::size_t end = file.size() - kTailBytes, length = load_plain<std::uint32_t>(file.view().data() + end);
@@ -172,7 +171,7 @@ void read_data_file(const Bytes& file, const Schema& schema, const std::function
     } catch (const Refused& refusal) {
       throw Unreadable(refusal.what());
     }
-    take(group);
+    take(std::move(group));
   }
 }
 

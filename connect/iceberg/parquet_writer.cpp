@@ -1,12 +1,14 @@
 // Braid, Apache-2.0.
 //
 // The numbers of fields and constants are those of parquet.thrift.
+#include <snappy.h>
 #include <zlib.h>
 
 #include <algorithm>
 #include <cmath>
 #include <limits>
 
+#include "connect/driver/driver.hpp"
 #include "connect/formats/thrift.hpp"
 #include "connect/iceberg/parquet.hpp"
 #include "model/compression.hpp"
@@ -17,7 +19,7 @@ namespace {
 using formats::Thrift;
 using Statistics = DataFileWriter::Statistics;
 
-constexpr int kPlainEncoding = 0, kRleEncoding = 3, kZstdCodec = 6, kZstdLevel = 1;
+constexpr int kPlainEncoding = 0, kRleEncoding = 3, kZstdLevel = 1;
 constexpr std::size_t kLongestBound = 48, kMostColumnsWithMetrics = 100;
 
 // -- statistics -------------------------------------------------------------------------------------------------------
@@ -159,6 +161,17 @@ void write_values(ByteWriter& page, const ColumnData& column) {
   page.raw(bits);
 }
 
+/// Snappy has no frames here.
+void compress_page(Compression codec, std::string_view page, ByteWriter& out) {
+  if (codec == Compression::snappy) {
+    std::string packed;
+    snappy::Compress(page.data(), page.size(), &packed);
+    return out.raw(packed);
+  }
+  if (!(codec == Compression::zstd ? compress(codec, page, out, kZstdLevel) : compress(codec, page, out)))
+    throw std::bad_alloc();
+}
+
 // -- the footer -------------------------------------------------------------------------------------------------------
 
 std::size_t count_elements(const Field& field) {
@@ -171,25 +184,33 @@ const char* repeated_group_name(const Field& field) {
   return field.kind == Kind::list ? "list" : "key_value";
 }
 
-std::optional<std::size_t> converted_type(Kind kind) {
+std::size_t codec_number(Compression codec) {
+  return codec == Compression::snappy ? 1 : codec == Compression::gzip ? 2 : codec == Compression::zstd ? 6 : 0;
+}
+
+std::optional<std::size_t> converted_type(const Field& field) {
+  if (field.annotation == Annotation::nanoseconds) return std::nullopt;
+  if (field.annotation != Annotation::none) return field.annotation == Annotation::json ? 19 : 9;
   constexpr std::pair<Kind, std::size_t> kConverted[] = {{Kind::string, 0},  {Kind::map, 1},  {Kind::list, 3},
                                                          {Kind::decimal, 5}, {Kind::date, 6}, {Kind::timestamptz, 10}};
   for (const auto& [each, number] : kConverted)
-    if (each == kind) return number;
+    if (each == field.kind) return number;
   return std::nullopt;
 }
 
-/// The logical type TIME or TIMESTAMP, in microseconds.
-void write_time_type(Thrift& file, Kind kind) {
+/// The logical type TIME or TIMESTAMP.
+void write_time_type(Thrift& file, const Field& field) {
   file.begin_struct(10);
-  file.begin_struct(kind == Kind::time ? 7 : 8);
-  kind == Kind::timestamptz ? file.set_true(1) : file.set_false(1);
+  file.begin_struct(field.kind == Kind::time ? 7 : 8);
+  field.kind == Kind::timestamptz ? file.set_true(1) : file.set_false(1);
   file.begin_struct(2);
-  file.begin_struct(2);
+  file.begin_struct(field.annotation == Annotation::milliseconds  ? 1
+                    : field.annotation == Annotation::nanoseconds ? 3
+                                                                  : 2);
   for (int open = 4; open > 0; --open) file.end_struct();
 }
 
-void write_schema_element(Thrift& file, const Field& field) {
+void write_schema_element(Thrift& file, const Field& field, const FileStyle& style) {
   constexpr std::size_t kRepeated = 2;
   file.begin_element();
   if (field.is_leaf()) file.i32(1, static_cast<std::size_t>(physical_type(field)));
@@ -197,13 +218,13 @@ void write_schema_element(Thrift& file, const Field& field) {
   file.i32(3, field.is_required ? 0 : 1);
   file.text(4, field.name);
   if (!field.is_leaf()) file.i32(5, field.kind == Kind::structure ? field.children.size() : 1);
-  if (const auto converted = converted_type(field.kind)) file.i32(6, *converted);
+  if (const auto converted = converted_type(field)) file.i32(6, *converted);
   if (field.kind == Kind::decimal) {
     file.i32(7, static_cast<std::size_t>(field.scale));
     file.i32(8, static_cast<std::size_t>(field.precision));
   }
-  file.i32(9, static_cast<std::size_t>(field.id));
-  if (field.kind >= Kind::time && field.kind <= Kind::timestamptz) write_time_type(file, field.kind);
+  if (style.has_field_ids) file.i32(9, static_cast<std::size_t>(field.id));
+  if (field.kind >= Kind::time && field.kind <= Kind::timestamptz) write_time_type(file, field);
   file.end_struct();
   if (field.kind > Kind::structure) {
     file.begin_element();
@@ -212,7 +233,7 @@ void write_schema_element(Thrift& file, const Field& field) {
     file.i32(5, field.children.size());
     file.end_struct();
   }
-  for (const Field& each : field.children) write_schema_element(file, each);
+  for (const Field& each : field.children) write_schema_element(file, each, style);
 }
 
 void write_chunk_metadata(Thrift& file, const Field& leaf, std::span<const std::string_view> path,
@@ -227,7 +248,7 @@ void write_chunk_metadata(Thrift& file, const Field& leaf, std::span<const std::
   file.i32_element(kRleEncoding);
   file.list(3, Thrift::kBinary, path.size());
   for (const std::string_view each : path) file.text_element(each);
-  file.i32(4, kZstdCodec);
+  file.i32(4, codec_number(chunk.codec));
   file.i64(5, statistics.values);
   file.i64(6, chunk.plain_bytes);
   file.i64(7, chunk.packed_bytes);
@@ -261,7 +282,7 @@ std::uint32_t page_checksum(std::string_view page) {
   return static_cast<std::uint32_t>(::crc32_z(0, reinterpret_cast<const Bytef*>(page.data()), page.size()));
 }
 
-DataFileWriter::DataFileWriter(const Schema& schema) : schema_(schema) {
+DataFileWriter::DataFileWriter(const Schema& schema, FileStyle style) : schema_(schema), style_(style) {
   out_.raw(kParquetMagic);
 }
 
@@ -277,7 +298,9 @@ DataFileWriter::Chunk DataFileWriter::write_chunk(const Field& leaf, const Colum
   if (leaf.repetition > 0) write_levels(plain, column.repetitions);
   if (leaf.definition > 0) write_levels(plain, column.definitions);
   write_values(plain, column);
-  if (!compress(Compression::zstd, plain.view(), packed, kZstdLevel)) throw std::bad_alloc();
+  compress_page(style_.codec, plain.view(), packed);
+  if (std::max(plain.size(), packed.size()) > INT32_MAX)
+    throw Unavailable("a column has over 2 GiB: lower batch.bytes");
 
   const std::size_t position = out_.size();
   Thrift header(out_);
@@ -294,7 +317,8 @@ DataFileWriter::Chunk DataFileWriter::write_chunk(const Field& leaf, const Colum
   header.end_struct();
   const std::size_t header_bytes = out_.size() - position;
   out_.raw(packed.view());
-  return {position, header_bytes + plain.size(), header_bytes + packed.size(), statistics_of(leaf, column)};
+  return {position, header_bytes + plain.size(), header_bytes + packed.size(), statistics_of(leaf, column),
+          style_.codec};
 }
 
 Bytes DataFileWriter::finish() {
@@ -306,7 +330,7 @@ Bytes DataFileWriter::finish() {
   file.text(4, "table");
   file.i32(5, schema_.root().children.size());
   file.end_struct();
-  for (const Field& each : schema_.root().children) write_schema_element(file, each);
+  for (const Field& each : schema_.root().children) write_schema_element(file, each, style_);
   file.i64(3, static_cast<std::size_t>(rows_));
   file.list(4, Thrift::kStruct, groups_.size());
   for (const Group& group : groups_) {

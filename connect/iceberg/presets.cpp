@@ -15,7 +15,8 @@ Complaint check_catalog(const Options& options) {
   for (const char* name : {"catalog.url", "catalog.oauth.url"})
     if (const std::string& url = options.text(name); !url.empty() && !objects::may_follow(url, url))
       return {{name, "must start with http:// or https://"}};
-  for (const char* name : {"catalog.warehouse", "catalog.table", "catalog.token", "catalog.credential"})
+  for (const char* name :
+       {"catalog.warehouse", "catalog.table", "catalog.token", "catalog.credential", "catalog.signing_name"})
     if (!options.text(name).empty() && options.text("catalog.url").empty()) return {{name, "requires catalog.url"}};
   if (options.text("catalog.namespace") != "braid" && options.text("catalog.url").empty())
     return {{"catalog.namespace", "requires catalog.url"}};
@@ -26,6 +27,8 @@ Complaint check_catalog(const Options& options) {
   const bool has_credential = !options.text("catalog.credential").empty();
   if (has_credential && !options.text("catalog.token").empty())
     return {{"catalog.token", "cannot be combined with catalog.credential"}};
+  if (!options.text("catalog.signing_name").empty() && (has_credential || !options.text("catalog.token").empty()))
+    return {{"catalog.signing_name", "cannot be combined with catalog.token or catalog.credential"}};
   if (!has_credential && !options.text("catalog.oauth.url").empty())
     return {{"catalog.oauth.url", "requires catalog.credential"}};
   return {};
@@ -47,9 +50,11 @@ std::vector<Option> table_options() {
   using enum Option::Kind;
   constexpr std::int64_t kDayMs = 86'400'000;
   return http::with_tls_options(http::with_store_options({
-      {"store", choice, "directory", "Where the table's files are.", "directory s3 azure webhdfs"},
+      {"store", choice, "directory",
+       "Where the table's files are. With `catalog`, that chooses a place in S3 and can vend credentials.",
+       "directory s3 azure webhdfs catalog"},
       files::kDirectoryOption,
-      {"url", text, "", "The URL of the bucket, container or name node."},
+      {"url", text, "", "The URL of the bucket, container or name node. With `store: catalog`, an S3 endpoint."},
       {"path", text, "tables", "The folder in the store below which the table has a folder of its name."},
       {"region", text, "us-east-1", "The S3 region."},
       {"user", text, "", "The S3 access key, or the Hadoop user."},
@@ -57,7 +62,7 @@ std::vector<Option> table_options() {
       {"session_token", secret, "", "The session token of temporary S3 credentials."},
       {"columns", text, "", "Columns with their types, such as `price decimal(12,2), tags map<string, string>`."},
       {"new_fields", choice, "add", "Whether a field without a column adds one, or is left out.", "add ignore"},
-      {"whole_numbers", choice, "long", "The type that is inferred for a whole number.", "long double"},
+      values::kWholeNumbersOption,
       {"fields.*", pattern, "", "Fields to add to each row."},
       values::kTimeUnitOption,
       {"time_zone", text, "UTC", "The zone of times and columns that have none: `UTC`, or an offset such as `+08:00`."},
@@ -72,6 +77,13 @@ std::vector<Option> table_options() {
        {},
        0,
        365 * kDayMs},
+      {"rows.keep",
+       duration,
+       "0s",
+       "A partition is removed this long after its time has ended. With 0, rows stay.",
+       {},
+       0,
+       36'500 * kDayMs},
       {"cleanup.delay", duration, "1h", "How long a file stays after no snapshot needs it.", {}, 0, 365 * kDayMs},
       {"maintenance.interval", duration, "5m", "How often old snapshots and files are looked for.", {}, 100, kDayMs},
       {"catalog.url", text, "", "An Iceberg REST catalog to commit to, instead of Braid's."},
@@ -80,6 +92,8 @@ std::vector<Option> table_options() {
       {"catalog.table", text, "", "The table's name in that catalog. Empty: the connector's name."},
       {"catalog.token", secret, "", "A bearer token for that catalog."},
       {"catalog.credential", secret, "", "`CLIENT_ID:SECRET`, to get tokens by OAuth 2."},
+      {"catalog.signing_name", text, "",
+       "Signs requests to that catalog for this AWS service, such as `glue` or `s3tables`."},
       {"catalog.oauth.url", text, "", "The token endpoint. Empty: the catalog's own."},
       {"catalog.oauth.scope", text, "catalog", "The scope of the token."},
   }));
@@ -103,7 +117,7 @@ const Driver& table_driver() {
 }
 
 Json load_table(const Task& task) {
-  const Warehouse warehouse(task);
+  Warehouse warehouse(task);
   auto version = open_catalog(task, warehouse)->load_for_reading();
   if (!version) return {};
   std::set<std::string> topics;

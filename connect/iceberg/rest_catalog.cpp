@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A client of Iceberg's REST catalog protocol, for one table.
-#include "connect/http/client.hpp"
+#include "connect/http/aws_signature.hpp"
+#include "connect/http/cloud_login.hpp"
 #include "connect/iceberg/catalog.hpp"
 
 namespace braid::connect::iceberg {
@@ -44,14 +45,32 @@ Json::Array updates_of(const TableChange& change) {
   return updates;
 }
 
+/// Returns the table's `config`, with the credentials of the longest prefix of its location in front.
+Json vended_in(const Json& answer) {
+  const std::string location = answer.find("metadata")->text("location") + '/';
+  const Json* best = nullptr;
+  for (const Json& each : answer.items("storage-credentials"))
+    if (location.starts_with(each.text("prefix")) &&
+        (!best || each.text("prefix").size() > best->text("prefix").size()))
+      best = &each;
+  Json::Object all;
+  for (const Json* owner : {best, &answer})
+    if (const Json* const config = owner ? owner->find("config") : nullptr; config && config->get<Json::Object>())
+      all.insert(all.end(), config->get<Json::Object>()->begin(), config->get<Json::Object>()->end());
+  return all;
+}
+
 class RestCatalog final : public Catalog {
  public:
-  RestCatalog(const Task& task, const Warehouse& warehouse)
+  RestCatalog(const Task& task, Warehouse& warehouse)
       : task_(task),
         warehouse_(warehouse),
         name_(task.options.text(task.options.text("catalog.table").empty() ? "name" : "catalog.table")),
         token_(task.options.text("catalog.token")) {
     if (!option("catalog.credential").empty()) fetch_token();
+    if (!option("catalog.signing_name").empty())
+      aws_credentials_.emplace(Warehouse::s3_login(task.options), http::patience_of(task),
+                               http::store_extras(task.options));
     const std::string& wanted = option("catalog.warehouse");
     const Json config =
         body_of(send("GET", wanted.empty() ? "v1/config" : "v1/config?warehouse=" + percent_encoded(wanted)));
@@ -73,12 +92,11 @@ class RestCatalog final : public Catalog {
   }
 
   TableVersion create(const Schema& schema, const Partitioning& partitioning) override {
-    const Json request =
-        Json::Object{{"name", name_},
-                     {"location", warehouse_.table_location()},
-                     {"schema", schema.json(0)},
-                     {"partition-spec", Json::Object{{"spec-id", 0}, {"fields", partitioning.fields_json()}}},
-                     {"properties", Json::Object{{"format-version", "2"}}}};
+    Json::Object request{{"name", name_},
+                         {"schema", schema.json(0)},
+                         {"partition-spec", Json::Object{{"spec-id", 0}, {"fields", partitioning.fields_json()}}},
+                         {"properties", Json::Object{{"format-version", "2"}}}};
+    if (!warehouse_.follows_catalog()) request.emplace_back("location", warehouse_.table_location());
     if (const http::HttpAnswer answer = send("POST", tables_path_, request); answer.status != 404)
       return version_of(answer);
     if (const auto made = send("POST", namespaces_path_, Json::Object{{"namespace", namespace_}}); made.status != 409)
@@ -89,7 +107,8 @@ class RestCatalog final : public Catalog {
   TableVersion commit(const TableVersion& base, const TableChange& change) override {
     return version_of(
         send("POST", table_path(),
-             Json::Object{{"requirements", requirements_of(base.metadata)}, {"updates", updates_of(change)}}));
+             Json::Object{{"requirements", requirements_of(base.metadata)}, {"updates", updates_of(change)}}),
+        true);
   }
 
  private:
@@ -103,10 +122,11 @@ class RestCatalog final : public Catalog {
     return std::move(*body);
   }
 
-  static TableVersion version_of(const http::HttpAnswer& answer) {
+  TableVersion version_of(const http::HttpAnswer& answer, bool is_of_commit = false) {
     const Json body = body_of(answer);
     const Json* metadata = body.find("metadata");
     if (!metadata || !metadata->get<Json::Object>()) throw Unavailable("the catalog's answer has no table metadata");
+    if (warehouse_.follows_catalog() && !is_of_commit) warehouse_.follow(metadata->text("location"), vended_in(body));
     return {body.text("metadata-location"), *metadata};
   }
 
@@ -126,13 +146,24 @@ class RestCatalog final : public Catalog {
     if (token_.empty()) throw Unavailable("the catalog gave no token: status " + std::to_string(answer.status));
   }
 
+  void sign(http::HttpRequest& request, std::string_view body) {
+    const auto it = aws_credentials_->get();
+    if (!it) throw Unavailable(it.error().text);
+    http::sign_for_aws(request, body,
+                       {option("region"), option("catalog.signing_name"), it->user, it->secret, it->session_token},
+                       wall_clock_ms());
+  }
+
   http::HttpAnswer send(const char* method, const std::string& path, const std::optional<Json>& body = {}) {
     const auto attempt = [&] {
       http::HttpRequest request{method, http::address_of(option("catalog.url"), path)};
       if (!token_.empty()) request.headers.push_back("Authorization: Bearer " + token_);
+      if (warehouse_.follows_catalog()) request.headers.emplace_back("X-Iceberg-Access-Delegation: vended-credentials");
+      const std::string text = body ? to_json(*body) : "";
+      if (aws_credentials_) sign(request, text);
       if (!body) return http::exchange(task_, std::move(request));
       request.headers.emplace_back("Content-Type: application/json");
-      return http::exchange(task_, std::move(request), to_json(*body));
+      return http::exchange(task_, std::move(request), text);
     };
     http::HttpAnswer answer = attempt();
     const bool has_expired = answer.status == 401 || answer.status == 419;
@@ -142,7 +173,8 @@ class RestCatalog final : public Catalog {
   }
 
   const Task& task_;
-  const Warehouse& warehouse_;
+  Warehouse& warehouse_;
+  std::optional<objects::Credentials> aws_credentials_;
   const std::string name_;
   std::string token_, namespaces_path_, tables_path_;
   Json::Array namespace_;
@@ -150,7 +182,7 @@ class RestCatalog final : public Catalog {
 
 }  // namespace
 
-std::unique_ptr<Catalog> open_rest_catalog(const Task& task, const Warehouse& warehouse) {
+std::unique_ptr<Catalog> open_rest_catalog(const Task& task, Warehouse& warehouse) {
   return std::make_unique<RestCatalog>(task, warehouse);
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cassert>
 #include <cmath>
 #include <map>
 
@@ -87,24 +88,54 @@ std::size_t value_width(const Field& leaf) {
   }
 }
 
+void append_decimal(std::string& bytes, const Field& leaf, const Decimal& number) {
+  std::string unscaled = number.to_unscaled(leaf.scale);
+  unscaled.insert(0, value_width(leaf) - unscaled.size(), (unscaled.front() & 0x80) != 0 ? '\xff' : '\0');
+  if (physical_type(leaf) == Physical::fixed)
+    bytes += unscaled;
+  else
+    bytes.append(unscaled.rbegin(), unscaled.rend());
+}
+
 std::size_t RowGroup::bytes() const {
   std::size_t sum = 0;
   for (const ColumnData& each : columns) sum += sizeof each + 2 * each.definitions.size() + each.values.size();
   return sum;
 }
 
-bool RowGroup::can_widen_to(const Schema& schema) const {
-  constexpr std::int64_t kLargestExact = std::int64_t{1} << 53;
-  for (const ColumnData& column : columns) {
-    if (column.type != Physical::int64) continue;
-    const auto leaf = std::ranges::find(schema.leaves(), column.field_id, &Field::id);
-    if (leaf == schema.leaves().end() || (*leaf)->kind != Kind::float64) continue;
-    for (std::size_t at = 0; at < column.values.size(); at += sizeof(std::int64_t))
-      if (const auto number = load_plain<std::int64_t>(&column.values[at]);
-          number > kLargestExact || number < -kLargestExact)
-        return false;
-  }
+bool RowGroup::can_widen(std::int32_t field_id) const {
+  const auto column = std::ranges::find(columns, field_id, &ColumnData::field_id);
+  if (column == columns.end()) return true;
+  for (std::size_t at = 0; at < column->values.size(); at += sizeof(std::int64_t))
+    if (!is_exact_as_double(load_plain<std::int64_t>(&column->values[at]))) return false;
   return true;
+}
+
+std::vector<RowGroup> RowGroup::split(const Schema& schema, std::span<const std::size_t> places,
+                                      std::size_t count) const {
+  assert(places.size() == rows && columns.size() == schema.leaves().size());
+  std::vector<RowGroup> groups(count);
+  for (RowGroup& each : groups) each.conform_to(schema);
+  for (const std::size_t place : places)
+    if (place < count) ++groups[place].rows;
+  for (const Field* leaf : schema.leaves()) {
+    const ColumnData& from = columns[leaf->first_leaf];
+    const std::size_t width = value_width(*leaf);
+    for (std::size_t i = 0, at = 0, rows_begun = 0; i < from.definitions.size(); ++i) {
+      if (from.repetitions[i] == 0) ++rows_begun;
+      std::size_t size = 0;
+      if (from.definitions[i] == static_cast<char>(leaf->definition))
+        size = width != 0 ? width : sizeof(std::uint32_t) + load_plain<std::uint32_t>(&from.values[at]);
+      if (const std::size_t place = places[rows_begun - 1]; place < count) {
+        ColumnData& to = groups[place].columns[leaf->first_leaf];
+        to.repetitions += from.repetitions[i];
+        to.definitions += from.definitions[i];
+        to.values.append(from.values, at, size);
+      }
+      at += size;
+    }
+  }
+  return groups;
 }
 
 void RowGroup::conform_to(const Schema& schema) {
@@ -113,10 +144,11 @@ void RowGroup::conform_to(const Schema& schema) {
   columns.clear();
   std::vector<bool> is_present;
   for (const Field* leaf : schema.leaves()) {
-    const auto found = by_id.find(leaf->id);
+    const auto found = by_id.find(by_id.contains(leaf->id) ? leaf->id : leaf->former_id);
     is_present.push_back(found != by_id.end());
     ColumnData& column =
         columns.emplace_back(is_present.back() ? std::move(found->second) : ColumnData{leaf->id, physical_type(*leaf)});
+    column.field_id = leaf->id;
     if (column.type == Physical::int64 && leaf->kind == Kind::float64) widen_to_doubles(column);
   }
   if (rows == 0) return;

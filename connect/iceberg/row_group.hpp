@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "connect/iceberg/schema.hpp"
+#include "model/decimal.hpp"
 
 namespace braid::connect::iceberg {
 
@@ -34,6 +35,13 @@ T load_plain(const char* bytes) {
   return value;
 }
 
+inline void append_sized(std::string& bytes, std::string_view text) {
+  append_plain(bytes, static_cast<std::uint32_t>(text.size()));
+  bytes += text;
+}
+/// The number must fit the leaf.
+void append_decimal(std::string& bytes, const Field& leaf, const Decimal& number);
+
 struct ColumnData {
   std::int32_t field_id = 0;
   Physical type = Physical::bytes;
@@ -43,6 +51,11 @@ struct ColumnData {
   std::string values = {};
 };
 
+inline bool is_exact_as_double(std::int64_t number) {
+  constexpr std::int64_t kLargestExact = std::int64_t{1} << 53;
+  return number <= kLargestExact && number >= -kLargestExact;
+}
+
 struct RowGroup {
   std::size_t rows = 0;
   std::vector<ColumnData> columns;
@@ -51,8 +64,10 @@ struct RowGroup {
   /// Arranges the columns as the schema's leaves. A new field gets nulls, and a long that has become a double is
   /// converted. The columns must share a leaf with the schema, unless there are no rows.
   void conform_to(const Schema& schema);
-  /// Whether `conform_to` would keep all numbers exact.
-  bool can_widen_to(const Schema& schema) const;
+  /// Whether doubles would keep all values of this column of longs exact.
+  bool can_widen(std::int32_t field_id) const;
+  /// Returns `count` groups. `places` has the index of each row's group, and a row with another index is left out.
+  std::vector<RowGroup> split(const Schema& schema, std::span<const std::size_t> places, std::size_t count) const;
   /// Both must conform to the same schema.
   void append(const RowGroup& other);
 };

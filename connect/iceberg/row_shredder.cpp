@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/iceberg/row_shredder.hpp"
 
+#include <cassert>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -15,24 +16,38 @@ namespace {
 constexpr std::size_t kMostCellsInRow = 1 << 20, kMostBytesInRow = 64 << 20;
 
 [[noreturn]] void refuse_type(const Field& field, const Json& value) {
-  const bool is_fraction = field.kind == Kind::int64 && value.get<Json::Number>();
   throw Refused("'" + field.path + "' is " + std::string(value.type_name()) + " that does not fit its column of type " +
-                type_name(field) + (is_fraction ? "; declare it as a double in `columns`" : ""));
+                type_name(field));
+}
+
+std::string path_of(const Field& parent, const std::string& name) {
+  return parent.path.empty() ? name : parent.path + '.' + name;
 }
 
 }  // namespace
 
-bool RowShredder::shred(const Schema& schema, const Row& row, const Inference& inference) {
-  inference_ = inference;
-  needs_fields_ = false;
+void RowShredder::shred(const Schema& schema, const Row& row) {
+  overflow_column_ = schema.root().find(values::kOverflowColumn);
+  assert(overflow_column_);
+  has_room_ = schema.leaves().size() < kMostColumns;
+  wants_fields_ = false;
   cells_.clear();
   values_.clear();
   members_.clear();
-  shred_struct(schema.root(), {&row.message, row.value.get<Json::Object>()}, 0);
-  return !needs_fields_;
+  ignored_.clear();
+  overflowed_.clear();
+  Json::Object overflow;
+  shred_struct(schema.root(), {&row.message, row.value.get<Json::Object>()}, 0, &overflow);
+  const Json whole = overflow.empty() ? Json() : Json(std::move(overflow));
+  shred_field(*overflow_column_, &whole, 0);
 }
 
-void RowShredder::shred_field(const Field& field, const Json* value, std::uint8_t repetition) {
+void RowShredder::report(const Report& ignored, const Report& overflowed) const {
+  for (const std::string& each : ignored_) ignored(each);
+  for (const std::string& each : overflowed_) overflowed(each);
+}
+
+void RowShredder::shred_field(const Field& field, const Json* value, std::uint8_t repetition, Json::Object* overflow) {
   if (!value || value->get<std::nullptr_t>()) {
     if (field.is_required) throw Refused("'" + field.path + "' is required");
     return add_nulls(field, repetition, field.definition - 1);
@@ -45,7 +60,7 @@ void RowShredder::shred_field(const Field& field, const Json* value, std::uint8_
   const auto* items = value->get<Json::Array>();
   const auto* members = value->get<Json::Object>();
   if (field.kind == Kind::list ? !items : !members) refuse_type(field, *value);
-  if (field.kind == Kind::structure) return shred_struct(field, {members}, repetition);
+  if (field.kind == Kind::structure) return shred_struct(field, {members}, repetition, overflow);
   if (items ? items->empty() : members->empty()) return add_nulls(field, repetition, field.definition);
   const Field& inner = field.children.back();
   if (items) {
@@ -60,31 +75,67 @@ void RowShredder::shred_field(const Field& field, const Json* value, std::uint8_
 }
 
 void RowShredder::shred_struct(const Field& field, std::initializer_list<const Json::Object*> objects,
-                               std::uint8_t repetition) {
+                               std::uint8_t repetition, Json::Object* overflow) {
   const std::size_t base = members_.size(), count = field.children.size();
   members_.resize(base + count);
   std::size_t next = 0;
-  for (const Json::Object* each : objects) match_members(field, *each, base, next);
-  for (std::size_t i = 0; i < count; ++i) shred_field(field.children[i], members_[base + i], repetition);
+  for (const Json::Object* each : objects) match_members(field, *each, base, next, overflow);
+  for (std::size_t i = 0; i < count; ++i) {
+    const Json::Member* const member = members_[base + i];
+    if (member && overflow)
+      shred_or_overflow(field.children[i], *member, *overflow);
+    else if (&field.children[i] != overflow_column_)
+      shred_field(field.children[i], member ? &member->second : nullptr, repetition);
+  }
   members_.resize(base);
 }
 
+void RowShredder::shred_or_overflow(const Field& field, const Json::Member& member, Json::Object& overflow) {
+  const std::size_t cells = cells_.size(), bytes = values_.size(), members = members_.size();
+  try {
+    if (field.kind != Kind::structure) return shred_field(field, &member.second, 0);
+    Json::Object inner;
+    shred_field(field, &member.second, 0, &inner);
+    if (!inner.empty()) overflow.emplace_back(member.first, std::move(inner));
+  } catch (const Refused&) {
+    if (field.is_required || inference_.declared.contains(field.id)) throw;
+    cells_.resize(cells);
+    values_.resize(bytes);
+    members_.resize(members);
+    add_nulls(field, 0, field.definition - 1);
+    overflow.push_back(member);
+    overflowed_.push_back(field.path);
+  }
+}
+
 /// Members usually come in the order of the columns, so each search starts at `next`, after the previous match.
-void RowShredder::match_members(const Field& field, const Json::Object& members, std::size_t base, std::size_t& next) {
+void RowShredder::match_members(const Field& field, const Json::Object& members, std::size_t base, std::size_t& next,
+                                Json::Object* overflow) {
   const std::size_t count = field.children.size();
-  for (const auto& [name, value] : members) {
+  for (const Json::Member& member : members) {
     std::size_t tried = 0;
-    for (; tried < count && !is_same_name(field.children[next].name, name); ++tried)
+    for (; tried < count && !is_same_name(field.children[next].name, member.first); ++tried)
       next = next + 1 == count ? 0 : next + 1;
     if (tried < count) {
-      if (std::exchange(members_[base + next], &value))
-        throw Refused("two of its fields belong in the column '" + field.children[next].path + "'");
+      // Of two members for one column, the one with its exact name has it.
+      const Json::Member*& place = members_[base + next];
+      const bool takes_place = !place || member.first == field.children[next].name;
+      if (const Json::Member* const other = takes_place ? std::exchange(place, &member) : &member)
+        add_overflow(field, *other, overflow);
       next = next + 1 == count ? 0 : next + 1;
-    } else if (has_type(value)) {
-      if (report_ignored_) report_ignored_(field.path.empty() ? name : field.path + '.' + name);
-      needs_fields_ |= !report_ignored_;
+    } else if (has_type(member.second) && ignores_new_fields_) {
+      ignored_.push_back(path_of(field, member.first));
+    } else if (has_type(member.second)) {
+      wants_fields_ |= has_room_ && is_usable_name(member.first);
+      add_overflow(field, member, overflow);
     }
   }
+}
+
+void RowShredder::add_overflow(const Field& parent, const Json::Member& member, Json::Object* overflow) {
+  if (!overflow) throw Refused("'" + path_of(parent, member.first) + "' has no column");
+  overflow->push_back(member);
+  overflowed_.push_back(path_of(parent, member.first));
 }
 
 void RowShredder::add_nulls(const Field& field, std::uint8_t repetition, std::uint8_t definition) {
@@ -127,31 +178,18 @@ void RowShredder::encode(const Field& leaf, const Json& value) {
     case Kind::float64:
       return append_plain(values_, real_of(leaf, value));
     case Kind::string:
-      return text ? encode_text(*text) : encode_text(to_json(value));
+      return text ? append_sized(values_, *text) : append_sized(values_, to_json(value));
     case Kind::binary:
       if (!text) refuse_type(leaf, value);
-      return encode_text(values::bytes_of(value).value_or(*text));
-    case Kind::decimal:
-      return encode_decimal(leaf, value);
+      return append_sized(values_, values::bytes_of(value).value_or(*text));
+    case Kind::decimal: {
+      const formats::Column column{leaf.path, formats::Column::Type::decimal, leaf.precision, leaf.scale};
+      return append_decimal(values_, leaf,
+                            values::number_of(formats::cell_of(value, column, conversion_)).value_or(Decimal()));
+    }
     default:
       return encode_time(leaf, value);
   }
-}
-
-void RowShredder::encode_text(std::string_view text) {
-  append_plain(values_, static_cast<std::uint32_t>(text.size()));
-  values_ += text;
-}
-
-void RowShredder::encode_decimal(const Field& leaf, const Json& value) {
-  const Json cell =
-      formats::cell_of(value, {leaf.path, formats::Column::Type::decimal, leaf.precision, leaf.scale}, conversion_);
-  std::string bytes = values::number_of(cell).value_or(Decimal()).to_unscaled(leaf.scale);
-  bytes.insert(0, value_width(leaf) - bytes.size(), (bytes.front() & 0x80) != 0 ? '\xff' : '\0');
-  if (physical_type(leaf) == Physical::fixed)
-    values_ += bytes;
-  else
-    values_.append(bytes.rbegin(), bytes.rend());
 }
 
 void RowShredder::encode_time(const Field& leaf, const Json& value) {
@@ -169,10 +207,7 @@ void RowShredder::encode_time(const Field& leaf, const Json& value) {
 
 std::int64_t RowShredder::integer_of(const Field& leaf, const Json& value) {
   if (const auto* whole = value.get<std::int64_t>()) return *whole;
-  if (inference_.may_widen(leaf) && value.get<Json::Number>() && value.logical_type() == LogicalType::none) {
-    needs_fields_ = true;
-    return 0;
-  }
+  wants_fields_ |= inference_.widens(leaf, value);
   const auto number = values::number_of(value);
   const auto whole = number ? number->to_integer() : std::nullopt;
   if (!whole) refuse_type(leaf, value);

@@ -164,7 +164,8 @@ Field* Field::find(std::string_view wanted) {
 
 Schema::Schema(Field root, std::int32_t last_id) : root_(std::move(root)), last_id_(last_id) {
   index(root_);
-  if (leaves_.size() > kMostColumns)
+  // A table that was full before it had an overflow column gains that too.
+  if (leaves_.size() > kMostColumns + 1)
     throw Refused("the table would have over " + std::to_string(kMostColumns) +
                   " columns; declare an object with varying names as a map");
 }
@@ -182,6 +183,11 @@ void Schema::index(Field& field) {
     index(each);
   }
   field.end_leaf = leaves_.size();
+}
+
+const Field* Schema::find_leaf(std::int32_t id) const {
+  const auto found = std::ranges::find(leaves_, id, &Field::id);
+  return found == leaves_.end() ? nullptr : *found;
 }
 
 Json Schema::json(std::int64_t schema_id) const {

@@ -34,6 +34,9 @@ enum class Kind : std::uint8_t {
   map,
 };
 
+/// What only plain Parquet files have.
+enum class Annotation : std::uint8_t { none, milliseconds, nanoseconds, json };
+
 struct Field {
   std::string name = {};
   Kind kind = Kind::structure;
@@ -42,8 +45,9 @@ struct Field {
   std::vector<Field> children = {};
   std::int32_t id = 0;  ///< 0 until a Schema assigns one.
   bool is_required = false;
-  bool is_inferred = false;  ///< Its type was taken from a value. This is not stored.
+  std::int32_t former_id = 0;  ///< Of the long that this double replaces. This is not stored.
   std::string doc = {};
+  Annotation annotation = Annotation::none;
 
   // A Schema computes the rest.
   std::string path = {};
@@ -69,6 +73,8 @@ class Schema {
   const Field& root() const { return root_; }
   std::span<const Field* const> leaves() const { return leaves_; }
   std::int32_t last_id() const { return last_id_; }
+  /// Null if no leaf has that ID.
+  const Field* find_leaf(std::int32_t id) const;
   Json json(std::int64_t schema_id) const;
 
  private:

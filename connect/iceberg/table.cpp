@@ -5,6 +5,7 @@
 
 #include "config/units.hpp"
 #include "connect/http/client.hpp"
+#include "connect/iceberg/message_row.hpp"
 #include "objects/names.hpp"
 
 namespace braid::connect::iceberg {
@@ -16,6 +17,8 @@ using EntryStatus = ManifestEntry::Status;
 constexpr std::size_t kMostOpenFiles = 512, kMostSnapshots = 500;
 constexpr std::string_view kOpenSuffix = "-open.avro";
 constexpr const char* kConnectorProperty = "braid.connector";
+constexpr const char* kPositionsOfSnapshot = "braid.positions";
+constexpr const char* kDeletesOldMetadata = "write.metadata.delete-after-commit.enabled";
 
 const Json* find_by_id(std::span<const Json> list, std::string_view id_name, std::int64_t id) {
   for (const Json& each : list)
@@ -53,7 +56,7 @@ FileTotals totals_of(std::span<const ManifestEntry> entries, EntryStatus status)
 /// A total that the parent snapshot lacks is left out, as Iceberg's own library does.
 Json::Object summary_of(std::span<const ManifestEntry> entries, const Json* parent) {
   const FileTotals added = totals_of(entries, EntryStatus::added), gone = totals_of(entries, EntryStatus::deleted);
-  Json::Object summary{{"operation", gone.files == 0 ? "append" : "replace"}};
+  Json::Object summary{{"operation", gone.files == 0 ? "append" : added.files == 0 ? "delete" : "replace"}};
   const std::pair<const char*, std::int64_t> changes[] = {
       {"added-data-files", added.files},  {"added-records", added.rows},  {"added-files-size", added.bytes},
       {"deleted-data-files", gone.files}, {"deleted-records", gone.rows}, {"removed-files-size", gone.bytes}};
@@ -72,6 +75,12 @@ Json::Object summary_of(std::span<const ManifestEntry> entries, const Json* pare
   return summary;
 }
 
+std::vector<ManifestEntry> without_metrics(std::vector<ManifestEntry> entries) {
+  std::erase_if(entries, [](const ManifestEntry& it) { return it.status == EntryStatus::deleted; });
+  for (ManifestEntry& each : entries) each.metrics = std::vector<ColumnMetrics>();
+  return entries;
+}
+
 }  // namespace
 
 Table::Table(const Task& task) : task_(task), warehouse_(task), catalog_(open_catalog(task, warehouse_)) {
@@ -81,6 +90,7 @@ Table::Table(const Task& task) : task_(task), warehouse_(task), catalog_(open_ca
 void Table::prepare(const Schema& schema, const Partitioning& partitioning) {
   exists() ? catalog_->recover(version_) : adopt(catalog_->create(schema, partitioning));
   read_manifests();
+  read_positions();
 }
 
 void Table::adopt(TableVersion version) {
@@ -100,17 +110,89 @@ void Table::read_manifests() try {
   const Json* snapshot = current_snapshot();
   if (!snapshot) return;
   for (Manifest& each : read_manifest_list(read(snapshot->text("manifest-list")))) {
-    if (!sequence_of_own_file(file_name_of(each.path)) || !each.path.ends_with(kOpenSuffix) ||
-        each.spec_id != partitioning_.spec_id) {
-      sealed_.push_back(std::move(each));
-      continue;
-    }
-    for (ManifestEntry& entry : read_manifest(read(each.path)))
-      if (entry.status != EntryStatus::deleted) open_files_.push_back(std::move(entry));
+    const bool is_own = sequence_of_own_file(file_name_of(each.path)) && each.spec_id == partitioning_.spec_id;
+    if (is_own && each.path.ends_with(kOpenSuffix))
+      std::ranges::move(read_live_entries(each), std::back_inserter(open_files_));
+    else
+      sealed_.push_back({std::move(each), is_own});
   }
 } catch (const Unreadable& problem) {
   throw Unavailable(std::string("a manifest of the table cannot be read: ") + problem.what());
 }
+
+std::vector<ManifestEntry> Table::read_live_entries(const Manifest& manifest) const try {
+  std::vector<ManifestEntry> entries = read_manifest(read(manifest.path));
+  std::erase_if(entries, [](const ManifestEntry& it) { return it.status == EntryStatus::deleted; });
+  return entries;
+} catch (const Unreadable& problem) {
+  throw Unavailable(std::string("a manifest of the table cannot be read: ") + problem.what());
+}
+
+std::vector<const ManifestEntry*> Table::own_files() {
+  std::vector<const ManifestEntry*> files;
+  for (Sealed& each : sealed_) {
+    if (!each.is_own) continue;
+    if (!each.files) each.files = without_metrics(read_live_entries(each.manifest));
+    for (const ManifestEntry& file : *each.files) files.push_back(&file);
+  }
+  for (const ManifestEntry& file : open_files_) files.push_back(&file);
+  return files;
+}
+
+bool Table::is_all_own() const {
+  const auto is_own_or_empty = [](const Sealed& it) {
+    return it.is_own || it.manifest.files[0] + it.manifest.files[1] == 0;
+  };
+  return schema_->root().children.front().name == kTimeColumn && std::ranges::all_of(sealed_, is_own_or_empty);
+}
+
+bool Table::collects_garbage() const {
+  return allows_garbage_collection(version_.metadata);
+}
+
+void Table::renew_access() {
+  if (warehouse_.needs_renewal()) catalog_->load();
+}
+
+// -- positions --------------------------------------------------------------------------------------------------------
+
+std::string Table::position_property(const std::string& place) const {
+  return std::string(kPositionProperty) + task_.options.text("name") + '/' + place;
+}
+
+/// The newest snapshot of this connector has them. The table's properties stand in if that has expired, or is from
+/// version 0.1.0.
+void Table::read_positions() {
+  const std::span<const Json> snapshots = version_.metadata.items("snapshots");
+  const Json* snapshot = current_snapshot();
+  if (!snapshot) return;
+  for (std::size_t left = snapshots.size(); snapshot && left > 0; --left) {
+    const Json* const summary = snapshot->find("summary");
+    if (summary && summary->text(kConnectorProperty) == task_.options.text("name")) {
+      const Json stored = parse_json(summary->text(kPositionsOfSnapshot)).value_or({});
+      if (!stored.get<Json::Object>()) break;
+      for (const auto& [place, text] : *stored.get<Json::Object>())
+        if (text.get<std::string>()) positions_[place] = *text.get<std::string>();
+      return;
+    }
+    const std::int64_t parent = number_in(*snapshot, "parent-snapshot-id");
+    // A catalog may drop the parent's ID together with the parent.
+    if (parent == -1 && number_in(*snapshot, "sequence-number") == 1) return;
+    snapshot = find_by_id(snapshots, "snapshot-id", parent);
+  }
+  const std::string prefix = position_property("");
+  if (const Json* all = version_.metadata.find("properties"); all && all->get<Json::Object>())
+    for (const auto& [name, text] : *all->get<Json::Object>())
+      if (name.starts_with(prefix) && text.get<std::string>())
+        positions_[name.substr(prefix.size())] = *text.get<std::string>();
+}
+
+std::string Table::position(const std::string& place) const {
+  const auto found = positions_.find(place);
+  return found == positions_.end() ? "" : found->second;
+}
+
+// -- the metadata -----------------------------------------------------------------------------------------------------
 
 const Json* Table::current_snapshot() const {
   const std::int64_t id = number_in(version_.metadata, "current-snapshot-id");
@@ -129,8 +211,9 @@ std::string Table::property(std::string_view name) const {
 }
 
 bool Table::has_delete_files() const {
-  return std::ranges::any_of(sealed_,
-                             [](const Manifest& it) { return it.has_deletes && it.files[0] + it.files[1] > 0; });
+  return std::ranges::any_of(sealed_, [](const Sealed& it) {
+    return it.manifest.has_deletes && it.manifest.files[0] + it.manifest.files[1] > 0;
+  });
 }
 
 Bytes Table::read(const std::string& uri) const {
@@ -161,16 +244,44 @@ ManifestEntry Table::store(DataFileWriter& writer, Partition partition) const {
   return entry;
 }
 
+// -- commits ----------------------------------------------------------------------------------------------------------
+
+Json Table::schema_json(const Schema& schema, std::int64_t schema_id) const {
+  const Json& metadata = version_.metadata;
+  const Json* const current =
+      find_by_id(metadata.items("schemas"), "schema-id", number_in(metadata, "current-schema-id"));
+  Json::Object all = *schema.json(schema_id).get<Json::Object>();
+  const std::span<const Json> identifiers = current ? current->items("identifier-field-ids") : std::span<const Json>();
+  for (const Json& each : identifiers) {
+    const auto* id = each.get<std::int64_t>();
+    const Field* const field = id ? schema.find_leaf(static_cast<std::int32_t>(*id)) : nullptr;
+    if (!field || !field->is_required)
+      throw Unavailable("the type of one of the table's identifier fields cannot change");
+  }
+  if (!identifiers.empty())
+    all.emplace_back("identifier-field-ids", Json::Array(identifiers.begin(), identifiers.end()));
+  return all;
+}
+
 void Table::commit(Commit commit) {
-  TableChange change{.properties = std::move(commit.properties), .expired_snapshots = expired_snapshots()};
+  TableChange change{.expired_snapshots = expired_snapshots()};
+  for (const auto& [place, text] : commit.positions) {
+    positions_[place] = text;
+    change.properties.emplace_back(position_property(place), text);
+  }
+  // Each commit leaves a file of metadata. What the table's owner has set stays.
+  if (!task_.options.text("catalog.url").empty() && collects_garbage() && property(kDeletesOldMetadata).empty() &&
+      !commit.added.empty())
+    change.properties.emplace_back(kDeletesOldMetadata, "true");
   std::int64_t schema_id = number_in(version_.metadata, "current-schema-id");
   if (commit.schema != schema_) {
     for (const Json& each : version_.metadata.items("schemas"))
       schema_id = std::max(schema_id, number_in(each, "schema-id"));
-    change.schema = commit.schema->json(++schema_id);
+    change.schema = schema_json(*commit.schema, ++schema_id);
     change.last_column_id = commit.schema->last_id();
   }
-  if (!commit.added.empty()) change.snapshot = write_snapshot(commit, commit.schema->json(schema_id));
+  if (!commit.added.empty() || !commit.removed.empty())
+    change.snapshot = write_snapshot(commit, schema_json(*commit.schema, schema_id));
   if (!change.schema && !change.snapshot && change.properties.empty() && change.expired_snapshots.empty()) return;
   if (task_.is_ending) throw Unavailable("the task is ending");
   const std::int64_t head = change.snapshot ? number_in(*change.snapshot, "snapshot-id")
@@ -182,9 +293,39 @@ void Table::commit(Commit commit) {
     throw Unavailable("another writer has changed the table");
 }
 
+std::vector<ManifestEntry> Table::reopen_manifests(const std::set<std::string>& removed) {
+  if (!removed.empty()) own_files();
+  std::vector<ManifestEntry> entries = std::move(open_files_);
+  const auto is_removed = [&removed](const ManifestEntry& it) { return removed.contains(it.path); };
+  // One that lists deleted files is rewritten too, so that no nearly empty manifests are left.
+  const auto reopened = std::stable_partition(sealed_.begin(), sealed_.end(), [&](const Sealed& it) {
+    return !it.is_own || (it.manifest.files[2] == 0 && !(it.files && std::ranges::any_of(*it.files, is_removed)));
+  });
+  for (const Sealed& each : std::span(reopened, sealed_.end()))
+    std::ranges::move(read_live_entries(each.manifest), std::back_inserter(entries));
+  sealed_.erase(reopened, sealed_.end());
+  return entries;
+}
+
+/// The small files of the newest partitions are the most likely to be merged, so they stay in `entries`.
+void Table::seal_manifests(std::vector<ManifestEntry>& entries, const Json& schema, std::int64_t snapshot_id) {
+  if (entries.size() <= kMostOpenFiles) return;
+  std::ranges::stable_sort(entries, {}, [large = large_file_bytes()](const ManifestEntry& it) {
+    return std::tuple(it.status == EntryStatus::deleted, it.bytes < large, it.partition);
+  });
+  std::span<const ManifestEntry> rest = entries;
+  while (rest.size() > kMostOpenFiles) {
+    const auto part = rest.first(std::min(rest.size() - kMostOpenFiles / 2, kMostOpenFiles));
+    sealed_.push_back(
+        {store_manifest(part, schema, snapshot_id, "-sealed.avro"), true, without_metrics({part.begin(), part.end()})});
+    rest = rest.subspan(part.size());
+  }
+  entries.erase(entries.begin(), entries.end() - std::ssize(rest));
+}
+
 Json Table::write_snapshot(Commit& commit, const Json& schema) {
   const std::int64_t id = random_snapshot_id();
-  std::vector<ManifestEntry> entries = std::move(open_files_);
+  std::vector<ManifestEntry> entries = reopen_manifests(commit.removed);
   for (ManifestEntry& each : entries) {
     each.status = commit.removed.contains(each.path) ? EntryStatus::deleted : EntryStatus::existing;
     if (each.status == EntryStatus::deleted) each.snapshot_id = id;
@@ -197,17 +338,11 @@ Json Table::write_snapshot(Commit& commit, const Json& schema) {
   const Json* parent = current_snapshot();
   Json::Object summary = summary_of(entries, parent);
   summary.emplace_back(kConnectorProperty, task_.options.text("name"));
+  summary.emplace_back(kPositionsOfSnapshot, to_json(Json::Object(positions_.begin(), positions_.end())));
 
-  if (entries.size() > kMostOpenFiles) {
-    // The small files of the newest partitions are the most likely to be merged, so they stay open.
-    std::ranges::stable_sort(entries, {}, [large = large_file_bytes()](const ManifestEntry& it) {
-      return std::tuple(it.status == EntryStatus::deleted, it.bytes < large, it.partition);
-    });
-    const std::size_t count = entries.size() - kMostOpenFiles / 2;
-    sealed_.push_back(store_manifest(std::span(entries).first(count), schema, id, "-sealed.avro"));
-    entries.erase(entries.begin(), entries.begin() + static_cast<std::ptrdiff_t>(count));
-  }
-  std::vector<Manifest> manifests = sealed_;
+  seal_manifests(entries, schema, id);
+  std::vector<Manifest> manifests;
+  for (const Sealed& each : sealed_) manifests.push_back(each.manifest);
   manifests.push_back(store_manifest(entries, schema, id, kOpenSuffix));
   const std::string list = new_file("metadata", "-list.avro");
   warehouse_.write(list, write_manifest_list(manifests));
@@ -235,6 +370,7 @@ Manifest Table::store_manifest(std::span<const ManifestEntry> entries, const Jso
 /// A snapshot is kept while it was the current one at some time within `snapshots.keep`. The snapshots of other
 /// writers, and those that a tag or branch names, never expire.
 std::vector<std::int64_t> Table::expired_snapshots() const {
+  if (!collects_garbage()) return {};
   std::set<std::int64_t> named{number_in(version_.metadata, "current-snapshot-id")};
   if (const Json* refs = version_.metadata.find("refs"); refs && refs->get<Json::Object>())
     for (const auto& [name, ref] : *refs->get<Json::Object>()) named.insert(number_in(ref, "snapshot-id"));

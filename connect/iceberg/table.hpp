@@ -3,10 +3,11 @@
 // An Iceberg table, for the connector that writes to it. All calls block. After an exception other than Unreadable,
 // the object may be out of date and must be destroyed.
 //
-// The newest data files are in one open manifest, which each commit rewrites. Only those files are merged. When the
-// open manifest grows too long, part of it becomes a sealed manifest, which is never rewritten.
+// The newest data files are in one open manifest, which each commit rewrites. When that grows too long, parts of it
+// become sealed manifests. One of those is rewritten only by a commit that removes one of its files.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "connect/iceberg/catalog.hpp"
@@ -33,7 +34,18 @@ class Table {
   std::int64_t sequence() const;
   /// Empty if the table does not have it.
   std::string property(std::string_view name) const;
-  std::span<const ManifestEntry> open_files() const { return open_files_; }
+  /// The data files in this connector's manifests, of which some lack their metrics. They last until the next commit.
+  std::vector<const ManifestEntry*> own_files();
+  /// Whether the connector created the table, and has all its files in its own manifests.
+  bool is_all_own() const;
+  /// False if something else, such as a tag in Nessie, may refer to files that the table no longer needs.
+  bool collects_garbage() const;
+  /// The positions by TOPIC/PARTITION: of the current snapshot, and the last that were committed. They differ after a
+  /// rollback.
+  std::string position(const std::string& place) const;
+  std::string last_position(const std::string& place) const { return property(position_property(place)); }
+  /// Gets new credentials from the catalog if those that it has vended will soon expire.
+  void renew_access();
   /// Whether another writer has deleted rows by delete files.
   bool has_delete_files() const;
   /// A file of at least this size is not merged any more.
@@ -45,8 +57,8 @@ class Table {
   struct Commit {
     SchemaRef schema;
     std::vector<ManifestEntry> added = {};
-    std::set<std::string> removed = {};  ///< The paths of open files whose rows are in `added`.
-    Json::Object properties = {};
+    std::set<std::string> removed = {};                 ///< The paths of some of `own_files`.
+    std::map<std::string, std::string> positions = {};  ///< Those that change.
   };
   /// Also expires old snapshots. It does nothing if nothing would change.
   void commit(Commit commit);
@@ -59,6 +71,13 @@ class Table {
  private:
   void adopt(TableVersion version);
   void read_manifests();
+  void read_positions();
+  std::string position_property(const std::string& place) const;
+  std::vector<ManifestEntry> read_live_entries(const Manifest& manifest) const;
+  /// Returns the entries of the next snapshot's manifests, other than the sealed ones that stay.
+  std::vector<ManifestEntry> reopen_manifests(const std::set<std::string>& removed);
+  void seal_manifests(std::vector<ManifestEntry>& entries, const Json& schema, std::int64_t snapshot_id);
+  Json schema_json(const Schema& schema, std::int64_t schema_id) const;
   const Json* current_snapshot() const;
   std::string new_file(std::string_view folder, std::string_view suffix) const;
   std::vector<std::int64_t> expired_snapshots() const;
@@ -67,14 +86,20 @@ class Table {
                           std::string_view suffix) const;
 
   const Task& task_;
-  const Warehouse warehouse_;
+  Warehouse warehouse_;
   const std::unique_ptr<Catalog> catalog_;
   TableVersion version_;
   std::string file_prefix_;  ///< It starts the name of each file that this connector writes for this table.
   SchemaRef schema_;
   Partitioning partitioning_;
-  std::vector<Manifest> sealed_;  ///< Those of other writers count as sealed.
+  struct Sealed {
+    Manifest manifest;
+    bool is_own = false;
+    std::optional<std::vector<ManifestEntry>> files = {};  ///< They are read when they are first needed.
+  };
+  std::vector<Sealed> sealed_;  ///< Those of other writers count as sealed.
   std::vector<ManifestEntry> open_files_;
+  std::map<std::string, std::string> positions_;
 };
 
 }  // namespace braid::connect::iceberg

@@ -7,6 +7,7 @@
 
 #include <chrono>
 
+#include "config/units.hpp"
 #include "connect/files/folder.hpp"
 #include "connect/http/cloud_login.hpp"
 #include "objects/names.hpp"
@@ -102,8 +103,9 @@ std::string canonical_uri(std::string uri) {
 
 }  // namespace
 
-Warehouse::Warehouse(const Task& task) {
+Warehouse::Warehouse(const Task& task) : task_(task) {
   const Options& options = task.options;
+  if (follows_catalog()) return;
   if (options.text("store") == "directory") {
     files::File directory = files::open_directory(task);
     root_ = "file://" + directory.path();
@@ -153,12 +155,76 @@ void Warehouse::open_object_store(const Task& task) {
   store_ = objects::open_bucket(setting, http::patience_of(task), extras);
 }
 
+StoreSetting Warehouse::s3_login(const Options& options) {
+  StoreSetting setting = http::store_setting(options);
+  setting.kind = StoreKind::s3;
+  return setting;
+}
+
+void Warehouse::follow(const std::string& location, const Json& config) {
+  constexpr std::string_view kScheme = "s3://";
+  const Options& options = task_.options;
+  const std::string uri = canonical_uri(location);
+  root_ = uri.substr(0, uri.find('/', kScheme.size()));
+  if (!root_.starts_with(kScheme) ||
+      root_.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_", kScheme.size()) != std::string::npos)
+    throw Unavailable("`store: catalog` works only with S3, and the table is at " + location);
+  const std::string bucket = root_.substr(kScheme.size());
+
+  StoreSetting setting = s3_login(options);
+  for (const char* name : {"s3.region", "client.region"})
+    if (!config.text(name).empty()) setting.region = config.text(name);
+  std::string endpoint = options.text("url").empty() ? config.text("s3.endpoint") : options.text("url");
+  endpoint.erase(endpoint.find_last_not_of('/') + 1);
+  if (options.text("url").empty() && !endpoint.empty() && !objects::may_follow(options.text("catalog.url"), endpoint))
+    throw Unavailable("the catalog names an S3 endpoint without TLS; set `url` to use it");
+  // A certificate for *.s3.REGION.amazonaws.com does not cover a bucket whose name has dots.
+  const std::string host = "s3." + objects::percent_encoded(setting.region) + ".amazonaws.com";
+  setting.url = !endpoint.empty()                       ? endpoint + '/' + bucket
+                : bucket.find('.') == std::string::npos ? "https://" + bucket + '.' + host
+                                                        : "https://" + host + '/' + bucket;
+
+  if (!config.text("s3.access-key-id").empty()) {
+    setting.credentials = CredentialSource::keys;
+    setting.user = config.text("s3.access-key-id");
+    setting.secret = config.text("s3.secret-access-key");
+    setting.session_token = config.text("s3.session-token");
+    // A setting can name a file, which a catalog must not.
+    for (const std::string* each : {&setting.user, &setting.secret, &setting.session_token})
+      if (each->find_first_of("$\r\n") != std::string::npos)
+        throw Unavailable("the catalog's credentials are malformed");
+    constexpr std::int64_t kShortestLifeMs = 15 * 60'000;
+    const std::int64_t now_ms = wall_clock_ms();
+    const std::int64_t expires_ms =
+        parse_integer(config.text("s3.session-token-expires-at-ms")).value_or(now_ms + kShortestLifeMs);
+    renew_at_ms_ = now_ms / 2 + expires_ms / 2;
+  } else if (setting.credentials == CredentialSource::keys && setting.user.empty()) {
+    throw Unavailable("the catalog vends no credentials; set `user` and `secret`, or credentials.source");
+  }
+  store_ = objects::open_bucket(setting, http::patience_of(task_), http::store_extras(options));
+}
+
+bool Warehouse::needs_renewal() const {
+  return wall_clock_ms() >= renew_at_ms_;
+}
+
 Complaint Warehouse::check(const Options& options) {
   constexpr std::string_view kPathLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./";
   const std::string &store = options.text("store"), &path = options.text("path"), &url = options.text("url");
   if (path.find_first_not_of(kPathLetters) != std::string::npos || ('/' + path).find("/.") != std::string::npos)
     return {{"path", "expected letters, digits, '-', '_', '.' and '/', and no name that starts with a dot"}};
   if (Complaint complaint = http::check_address(options)) return complaint;
+  const bool is_signed = !options.text("catalog.signing_name").empty();
+  if (is_signed && store != "s3" && store != "catalog")
+    return {{"catalog.signing_name", "requires `store` to be s3 or catalog"}};
+  if (store == "catalog") {
+    if (options.text("catalog.url").empty()) return {{"store", "`catalog` requires catalog.url"}};
+    if (path != "tables" || !options.text("directory").empty())
+      return {{path != "tables" ? "path" : "directory", "the catalog chooses the table's location"}};
+    if (is_signed && options.text("credentials.source") == "keys" && options.text("user").empty())
+      return {{"catalog.signing_name", "requires `user` and `secret`, or credentials.source"}};
+    return http::check_credentials(s3_login(options));
+  }
   if (Complaint complaint = http::check_credentials(http::store_setting(options))) return complaint;
   if (store == "directory") {
     for (const char* name : {"url", "user", "secret"})

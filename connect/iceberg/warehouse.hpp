@@ -14,6 +14,16 @@ class Warehouse {
   explicit Warehouse(const Task& task);
   static Complaint check(const Options& options);
 
+  /// The connector's own credentials for AWS.
+  static StoreSetting s3_login(const Options& options);
+
+  /// With `store: catalog`, no file can be used before the catalog has named the location and the credentials.
+  bool follows_catalog() const { return task_.options.text("store") == "catalog"; }
+  /// `config` has the properties of Iceberg's S3FileIO. Without keys in it, the connector uses its own.
+  void follow(const std::string& location, const Json& config);
+  /// Whether half of the time of vended credentials has passed.
+  bool needs_renewal() const;
+
   /// The URI of the table that the options describe, without a slash at its end.
   const std::string& table_location() const { return table_location_; }
   /// The properties, other than credentials, that a reader needs to reach the files.
@@ -33,6 +43,8 @@ class Warehouse {
   void open_object_store(const Task& task);
   std::string key_of(const std::string& uri) const;
 
+  const Task& task_;
+  std::int64_t renew_at_ms_ = INT64_MAX;
   std::unique_ptr<objects::CommitStore> store_;
   std::string root_, table_location_;
   Json::Object reader_properties_;

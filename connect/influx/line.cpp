@@ -44,7 +44,8 @@ std::int64_t TakenTimes::claim(std::string_view series, std::int64_t nanos, cons
   constexpr std::size_t kMostRecent = 50'000;
   const std::hash<std::string_view> hash;
   const std::size_t of_series = hash(series);
-  const std::size_t owner = hash(item.topic + ' ' + std::to_string(item.partition) + ' ' + std::to_string(item.offset));
+  const std::size_t owner =
+      hash(item.topic + ' ' + std::to_string(item.own_partition()) + ' ' + std::to_string(item.own_offset()));
   if (recent_.size() >= kMostRecent) older_ = std::exchange(recent_, {});
   for (;; nanos += kNsInMs) {
     const std::size_t point = of_series + static_cast<std::size_t>(nanos);
@@ -123,7 +124,7 @@ std::int64_t LineWriter::nanoseconds_of(const ItemView& item, std::string_view s
   const Item& it = item.item();
   const std::int64_t start = values::DateTime::from_count(it.time_ms, 1000).count(values::kNanosInSecond);
   if (start > INT64_MAX - 3600 * values::kNanosInSecond) throw Refused("its time is out of range");
-  const std::int64_t number = it.offset + it.partition * std::int64_t{100'003};
+  const std::int64_t number = it.own_offset() + it.own_partition() * std::int64_t{100'003};
   return is_questdb_ ? taken_.claim(series, start + number % 1000 * 1000, it) : start + number % kNsInMs;
 }
 

@@ -113,6 +113,15 @@ void Client::poll(int wait_ms) {
   if (task_.is_ending && wait_ms > 0) throw Unavailable("no longer waiting for the cluster");
 }
 
+bool Client::has_topic(std::string_view name, std::int64_t patience_ms) const {
+  const rd_kafka_metadata_t* found = nullptr;
+  if (rd().rd_kafka_metadata(get(), 1, nullptr, &found, static_cast<int>(patience_ms)))
+    fail("its topics are not known");
+  const std::shared_ptr<const rd_kafka_metadata_t> owner(found, rd().rd_kafka_metadata_destroy);
+  return std::any_of(found->topics, found->topics + found->topic_cnt,
+                     [name](const auto& it) { return name == it.topic; });
+}
+
 std::int32_t Client::count_partitions(rd_kafka_topic_t* topic, std::int64_t patience_ms) {
   const std::int64_t until_ms = clients::steady_ms() + patience_ms;
   const rd_kafka_metadata_t* found = nullptr;

@@ -70,6 +70,9 @@ class Client {
   /// Asks the cluster. Of null nothing but that it answers.
   std::int32_t count_partitions(rd_kafka_topic_t* topic, std::int64_t patience_ms);
 
+  /// Asks for all topics, because a question about one may create it.
+  bool has_topic(std::string_view name, std::int64_t patience_ms) const;
+
  private:
   void set(rd_kafka_conf_t* settings, const Properties& properties) const;
 

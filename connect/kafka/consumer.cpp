@@ -1,8 +1,13 @@
 // Braid, Apache-2.0.
 //
 // The source. It is in no group and commits nothing over there: its offsets are its position, "TOPIC PARTITION OFFSET"
-// in each line, which becomes durable with the records. So each committed record arrives once.
+// in each line, which becomes durable with the records. So each committed record arrives once. A fourth word is a
+// checksum of the last record, which is read again at each start: another record there shows a recreated topic.
+#include <set>
+#include <utility>
+
 #include "connect/kafka/client.hpp"
+#include "model/crc32c.hpp"
 #include "model/names.hpp"
 
 namespace braid::connect::over_kafka {
@@ -44,6 +49,11 @@ Item item_of(const rd_kafka_message_t& message) {
   return item;
 }
 
+std::int64_t checksum_of(const Item& item) {
+  const auto view = [](const std::optional<std::string>& it) { return it ? std::string_view(*it) : ""; };
+  return crc32c(view(item.value), crc32c(view(item.key), static_cast<std::uint32_t>(item.time_ms)));
+}
+
 class Consumer final : public Source {
  public:
   Consumer(const Task& task, std::string_view position)
@@ -56,8 +66,10 @@ class Consumer final : public Source {
       topics_[name].handle.reset(topic, rd().rd_kafka_topic_destroy);
     }
     for (const std::string& line : peer::list_in(position, '\n'))
-      if (const auto words = peer::list_in(line, ' '); words.size() == 3 && topics_.contains(words[0]))
+      if (const auto words = peer::list_in(line, ' '); words.size() >= 3 && topics_.contains(words[0])) {
         topics_[words[0]].next[std::stoi(words[1])] = std::stoll(words[2]);
+        if (words.size() > 3) topics_[words[0]].last[std::stoi(words[1])] = std::stoll(words[3]);
+      }
   }
 
   ~Consumer() override {
@@ -81,7 +93,10 @@ class Consumer final : public Source {
           rd().rd_kafka_message_destroy);
       if (!message) break;
       if (message->err) client_.fail(rd().rd_kafka_message_errstr(message.get()));
-      gathered.add(item_of(*message));
+      Item item = item_of(*message);
+      if (take_as_landmark(item)) continue;
+      topics_.at(item.topic).last[item.partition] = checksum_of(item);
+      gathered.add(std::move(item));
       const std::string& name = gathered.items.back().topic;
       std::int64_t& next = topics_.at(name).next[message->partition];
       if (next >= 0 && message->offset != next) check_jump(name, message->partition, next, message->offset);
@@ -91,12 +106,37 @@ class Consumer final : public Source {
     return {std::move(gathered.items), position()};
   }
 
+  void probe() override {
+    for (const auto& [name, topic] : topics_)
+      client_.count_partitions(topic.handle.get(), task_.options.number("timeout") * 2 / 3);
+  }
+
  private:
   struct Topic {
     std::shared_ptr<rd_kafka_topic_t> handle;
     std::map<std::int32_t, std::int64_t> next;
+    std::map<std::int32_t, std::int64_t> last;  ///< The checksum of the record before `next`.
+    std::set<std::int32_t> doubted;             ///< These partitions are read from that record.
     std::int32_t partitions = 0;
   };
+
+  /// Returns true if the record was read only to check the position.
+  bool take_as_landmark(const Item& item) {
+    Topic& topic = topics_.at(item.topic);
+    if (topic.doubted.erase(item.partition) == 0 || item.offset != topic.next[item.partition] - 1) return false;
+    if (checksum_of(item) == topic.last[item.partition]) return true;
+    task_.report_gap(item.topic + '/' + std::to_string(item.partition) +
+                     " was truncated or created again, and is read from its beginning");
+    topic.last.erase(item.partition);
+    rd().rd_kafka_consume_stop(topic.handle.get(), item.partition);
+    start(item.topic, topic, item.partition, topic.next[item.partition] = RD_KAFKA_OFFSET_BEGINNING);
+    return true;
+  }
+
+  void start(const std::string& name, const Topic& topic, std::int32_t partition, std::int64_t from) {
+    if (rd().rd_kafka_consume_start_queue(topic.handle.get(), partition, from, queue_.get()) != 0)
+      client_.fail("topic '" + name + "': " + rd().rd_kafka_err2str(rd().rd_kafka_last_error()));
+  }
 
   /// The first offset that the partition still has, if that is after `next`. The records between are reported as lost.
   std::int64_t skip_deleted(const std::string& name, std::int32_t partition, std::int64_t next) {
@@ -131,9 +171,13 @@ class Consumer final : public Source {
                                                          static_cast<int>(patience_ms)))
         client_.fail("the end of topic '" + name + "' is not known");
       std::int64_t& from = topic.next.emplace(partition, end).first->second;
-      if (!skips && from >= 0) from = skip_deleted(name, partition, from);
-      if (rd().rd_kafka_consume_start_queue(topic.handle.get(), partition, from, queue_.get()) != 0)
-        client_.fail("topic '" + name + "': " + rd().rd_kafka_err2str(rd().rd_kafka_last_error()));
+      if (!skips && from >= 0) {
+        const std::int64_t kept = skip_deleted(name, partition, from);
+        if (std::exchange(from, kept) != kept) topic.last.erase(partition);
+      }
+      const bool is_doubted = topic.last.contains(partition) && from > 0;
+      if (is_doubted) topic.doubted.insert(partition);
+      start(name, topic, partition, is_doubted ? from - 1 : from);
       started_.emplace_back(topic.handle.get(), partition);
     }
   }
@@ -141,8 +185,12 @@ class Consumer final : public Source {
   std::string position() const {
     std::string lines;
     for (const auto& [name, topic] : topics_)
-      for (const auto& [partition, next] : topic.next)
-        lines += name + ' ' + std::to_string(partition) + ' ' + std::to_string(next) + '\n';
+      for (const auto& [partition, next] : topic.next) {
+        lines += name + ' ' + std::to_string(partition) + ' ' + std::to_string(next);
+        if (const auto last = topic.last.find(partition); last != topic.last.end())
+          lines += ' ' + std::to_string(last->second);
+        lines += '\n';
+      }
     return lines;
   }
 

@@ -53,6 +53,16 @@ class Producer final : public Sink {
                         RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT | RD_KAFKA_PURGE_F_NON_BLOCKING);
   }
 
+  void probe() override {
+    const std::string& topic = options_.text("topic");
+    const std::string known = topic_.literals().size() == 1 ? topic
+                              : topic == "${topic}"         ? options_.text("from.topics")
+                                                            : "";
+    for (const std::string& name : peer::list_in(known))
+      if (!client_.has_topic(name, options_.number("timeout") / 2))
+        task_.warn("the other cluster has no topic " + name + " that this user may see");
+  }
+
   std::vector<Rejection> write(std::span<const Item> items) override {
     sent_.assign(items.size(), {this});
     RefusalRun refusals(task_, items.size());

@@ -28,8 +28,8 @@ class QueueSink final : public ServiceSink {
     http::Piece piece{field(&service_ == &kSqs ? "MessageBody" : "Message", body)};
     if (!is_fifo_) return piece;
     const Item& it = item.item();
-    const std::string identity = it.topic + ' ' + std::to_string(it.partition) + ' ' + std::to_string(it.offset) + ' ' +
-                                 std::to_string(it.time_ms);
+    const std::string identity = it.topic + ' ' + std::to_string(it.own_partition()) + ' ' +
+                                 std::to_string(it.own_offset()) + ' ' + std::to_string(it.time_ms);
     piece.key = key_of(item);
     piece.text += field("MessageGroupId", piece.key) +
                   field("MessageDeduplicationId", objects::hex_of(http::sha256_of(identity)));

@@ -62,6 +62,7 @@ void translate_tables(Draft& draft) {
   if (mode == "filtered" && draft.settings["tables"] == "*")
     draft.note("publication.autocreate.mode", Outcome::differs,
                "a new publication has all tables, and the connector filters them");
+  if (!draft.flag("publish.via.partition.root", false)) draft.settings["by_partition_root"] = "false";
   draft.settings["publication"] = "dbz_publication";
   draft.carry("publication.name", "publication");
   draft.settings["slot"] = "debezium";
@@ -86,8 +87,17 @@ void translate_events(Draft& draft) {
                "it starts with a new snapshot; to continue from Debezium's slot, set snapshot.mode to no_data");
   for (const std::string& operation : parts_of(draft.take("skipped.operations").value_or("t"))) {
     if (operation != "none") draft.record.conditions.push_back("NOT (payload.op = " + quoted_text(operation) + ')');
-    if (operation == "d") draft.settings["tombstones"] = "false";
+    if (operation == "u")
+      draft.refuse("skipped.operations", "`u` also skips changes of keys, which Braid writes as `d` and `c`");
+    draft.skips_deletions |= operation == "d";
   }
+  if (draft.skips_deletions) draft.settings["tombstones"] = "false";
+  constexpr const char* kNullOption = "value.converter.replace.null.with.default";
+  if (draft.flag(kNullOption, true))
+    draft.settings["null_as_default"] = "true";
+  else if (draft.has("transforms"))
+    draft.refuse(kNullOption, "`false` translates only without transforms, which replace nulls too");
+  draft.note_given({"key.converter.replace.null.with.default"}, Outcome::not_needed, "a primary key has no nulls");
   for (const std::string part : {"key", "value"}) {
     const Converter converter = take_converter(draft, part);
     if (converter == Converter::unknown)
@@ -107,6 +117,7 @@ void translate_debezium_source(Draft& draft) {
   translate_events(draft);
   const std::string prefix = draft.take_any({"topic.prefix", "database.server.name"}).value_or("");
   if (prefix.empty()) draft.refuse("topic.prefix", "the source needs a prefix");
+  draft.settings["source_name"] = prefix;
   const std::string usual_topic = "concat(" + quoted_text(prefix + '.') + ", topic)";
   draft.record.topic = usual_topic;
   translate_transforms(draft, Side::source);
@@ -114,7 +125,7 @@ void translate_debezium_source(Draft& draft) {
       draft.record.topic == usual_topic ? literal_pattern(prefix) + ".${topic}" : placeholder_of(draft.record.topic);
   if (draft.record.value != "payload") draft.settings["transform"] = placeholder_of(draft.record.value);
   draft.note("connector.class", Outcome::differs,
-             "an event's `source` has only connector, db, schema, table, ts_ms, txId and lsn");
+             "an event has no headers, and its `source` lacks version, sequence and origin");
 
   if (draft.carry("topic.creation.default.partitions", "to.partitions") && draft.settings["to.partitions"] == "-1")
     draft.settings.erase("to.partitions");

@@ -143,14 +143,15 @@ Converter take_converter(Draft& draft, const std::string& part) {
   return Converter::unknown;
 }
 
-void decode_value(Draft& draft, Converter converter) {
+void decode_value(Draft& draft, Converter converter, bool knows_debezium) {
   if (converter == Converter::registry || converter == Converter::unknown) draft.settings["from.decode"] = "true";
-  if (converter == Converter::json_with_schema) draft.record.value = "payload.payload";
+  draft.is_schemaless = converter == Converter::json;
+  if (converter == Converter::raw) return;
   // The worker's converter is not part of a connector's configuration, so each record has to show it.
-  if (converter == Converter::unknown)
-    draft.record.value =
-        "(CASE WHEN is_str(payload.schema.type) AND is_not_null(payload.payload) THEN payload.payload ELSE payload "
-        "END)";
+  const char* const form = converter == Converter::json_with_schema ? "'schema'"
+                           : converter == Converter::unknown        ? "'either'"
+                                                                    : "'json'";
+  draft.record.value = std::string("connect_value(") + form + (knows_debezium ? ", 'debezium')" : ")");
 }
 
 }  // namespace braid::connect::migrate

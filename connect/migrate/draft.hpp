@@ -14,6 +14,9 @@
 
 namespace braid::connect::migrate {
 
+/// This is how a key or value is serialized in its topic.
+enum class Converter : std::uint8_t { unknown, json, json_with_schema, registry, raw };
+
 /// These are expressions of the rule language for a record, after the converters and transforms so far.
 struct RecordExpressions {
   std::string value = "payload";
@@ -46,6 +49,9 @@ class Draft {
 
   Settings settings;
   RecordExpressions record;
+  bool skips_deletions = false;  ///< A source leaves them out.
+  bool deletes_rows = false;     ///< A tombstone deletes a row of a table.
+  bool is_schemaless = false;    ///< The Java connector gets values without schemas.
 
  private:
   Settings open_;
@@ -68,15 +74,13 @@ void translate_jdbc_sink(Draft& draft, bool is_debezium);
 void translate_s3_sink(Draft& draft);
 void translate_debezium_source(Draft& draft);
 
-enum class Side : std::uint8_t { sink, source };
+enum class Side : std::uint8_t { object_sink, table_sink, source };
 /// Applies the option `transforms` to `draft.record`.
 void translate_transforms(Draft& draft, Side side);
 
-/// This is how a key or value is serialized in its topic.
-enum class Converter : std::uint8_t { unknown, json, json_with_schema, registry, raw };
 /// `part` is `key` or `value`.
 Converter take_converter(Draft& draft, const std::string& part);
 /// Makes `draft.record.value` the record's value without its serialization, for a sink.
-void decode_value(Draft& draft, Converter converter);
+void decode_value(Draft& draft, Converter converter, bool knows_debezium = false);
 
 }  // namespace braid::connect::migrate

@@ -91,20 +91,21 @@ void translate_table(Draft& draft, const std::string& schema, bool is_debezium) 
     table += placeholder_of(topic);
     rest.remove_prefix(8);
   }
-  if (topic.find("payload") != std::string::npos || topic.find("headers") != std::string::npos)
+  if (topic.find("payload") != std::string::npos || topic.find("connect_value") != std::string::npos ||
+      topic.find("headers") != std::string::npos)
     draft.refuse("transforms", "a table may depend only on the record's topic");
   draft.settings["table"] = table;
 }
 
 /// Returns the expression for a field of the key. A key that is a single value stands for the only field.
-std::string key_field(const std::string& name, Converter converter) {
-  const std::string field = quoted_text(name);
-  return converter == Converter::json_with_schema ? "coalesce(key.payload." + field + ", key.payload)"
+std::string key_field(const std::string& name, Converter converter, bool is_debezium) {
+  const std::string field = quoted_text(name), typed = is_debezium ? "connect_key('debezium')" : "connect_key()";
+  const std::string by_schema = "coalesce(" + typed + '.' + field + ", " + typed;
+  return converter == Converter::json_with_schema ? by_schema + ')'
          : converter == Converter::raw            ? "key"
          : converter == Converter::json           ? "coalesce(key." + field + ", json_decode(key))"
-         : converter == Converter::registry
-             ? "coalesce(key." + field + ", key)"
-             : "coalesce(key.payload." + field + ", key." + field + ", key.payload, key)";
+         : converter == Converter::registry       ? "coalesce(key." + field + ", key)"
+                                                  : by_schema + ", key." + field + ", key)";
 }
 
 /// Returns whether a deletion removes a row.
@@ -113,7 +114,7 @@ bool translate_keys(Draft& draft, Converter key_converter, bool is_debezium) {
   const std::string fields_option = is_debezium ? "primary.key.fields" : "pk.fields";
   const std::string mode = draft.choose(mode_option, {"none", "record_key", "record_value", "kafka"});
   const bool upserts = draft.choose("insert.mode", {"insert", "upsert"}) == "upsert";
-  const bool deletes = draft.flag("delete.enabled", false);
+  const bool deletes = draft.deletes_rows;
   if (mode == "none") {
     draft.note_given({fields_option}, Outcome::not_needed, mode_option + " is none");
     if (upserts || deletes) draft.refuse(mode_option, "an upsert or a deletion needs a primary key");
@@ -130,7 +131,7 @@ bool translate_keys(Draft& draft, Converter key_converter, bool is_debezium) {
     const std::string coordinate = i == 0 ? draft.record.topic : i == 1 ? "partition" : "offset";
     if (mode != "record_value")
       draft.settings["columns." + fields[i]] =
-          placeholder_of(mode == "kafka" ? coordinate : key_field(fields[i], key_converter));
+          placeholder_of(mode == "kafka" ? coordinate : key_field(fields[i], key_converter, is_debezium));
   }
   if (mode == "record_key" && (key_converter == Converter::registry)) draft.settings["from.decode"] = "true";
   if (!upserts)
@@ -145,6 +146,7 @@ void translate_schema_changes(Draft& draft, bool is_debezium) {
   if (is_debezium) draft.note_given({"auto.create", "auto.evolve"}, Outcome::not_needed, "Debezium's sink ignores it");
   if (!creates && !evolves) return;
   draft.settings["auto_create"] = "true";
+  draft.settings["whole_numbers"] = "long";
   draft.note(is_debezium ? "schema.evolution"
              : creates   ? "auto.create"
                          : "auto.evolve",
@@ -157,12 +159,9 @@ void translate_schema_changes(Draft& draft, bool is_debezium) {
 void translate_jdbc_sink(Draft& draft, bool is_debezium) {
   const std::string schema = translate_connection(draft);
   const Converter key_converter = take_converter(draft, "key"), converter = take_converter(draft, "value");
-  decode_value(draft, converter);
-  if (converter == Converter::json_with_schema || converter == Converter::unknown)
-    draft.note(
-        "value.converter", Outcome::differs,
-        "a schema inside a JSON record is not read, so its dates and decimals arrive as plain numbers and strings");
-  translate_transforms(draft, Side::sink);
+  decode_value(draft, converter, is_debezium);
+  draft.deletes_rows = draft.flag("delete.enabled", false);
+  translate_transforms(draft, Side::table_sink);
   translate_table(draft, schema, is_debezium);
   const bool deletes = translate_keys(draft, key_converter, is_debezium);
   translate_schema_changes(draft, is_debezium);
@@ -170,7 +169,6 @@ void translate_jdbc_sink(Draft& draft, bool is_debezium) {
   RecordExpressions& record = draft.record;
   if (is_debezium) {
     // This sink also reads change events, in which the row of a deletion is null.
-    if (record.value.starts_with("CASE")) record.value = '(' + record.value + ')';
     record.conditions.push_back("NOT (is_map(" + record.value + ".source) AND " + record.value +
                                 (deletes ? ".op = 't')" : ".op IN ('t', 'd'))"));
     record.value =
@@ -178,16 +176,14 @@ void translate_jdbc_sink(Draft& draft, bool is_debezium) {
     draft.choose("truncate.enabled", {"false"});
   }
   if (const std::optional<std::string> fields = draft.take("fields.whitelist"); fields && !fields->empty()) {
-    std::string kept = "map_new()";
+    std::string kept;
     for (const std::string& name :
          parts_of(*fields + ',' + (draft.settings.contains("keys") ? draft.settings["keys"] : "")))
-      if (!draft.settings.contains("columns." + name) && kept.size() < 1 << 16)
-        kept.insert(0, "mput(" + quoted_text(name) + ", mget(" + quoted_text(name) + ", " + record.value + "), ")
-            .append(")");
-    record.value = kept;
+      add_part(kept, ", ", quoted_text(name));
+    record.value = "connect_fields(" + record.value + ", [" + kept + "], [], [])";
   }
   if (!deletes && draft.settings.contains("keys"))
-    record.conditions.insert(record.conditions.begin(), "payload IS NOT NULL");
+    record.conditions.push_back("payload IS NOT NULL AND is_not_null_var(" + record.value + ')');
   if (record.value != "payload" || draft.settings.contains("keys"))
     draft.settings["row"] = placeholder_of(record.value);
 

@@ -79,6 +79,10 @@ void translate_format(Draft& draft, Converter converter) {
   draft.choose("behavior.on.null.values", {"ignore", "fail"});
 }
 
+std::string nested_field(const Draft& draft, const std::string& path) {
+  return "map_get(" + quoted_text(path) + ", " + draft.record.value + ')';
+}
+
 /// Returns the folders for a time, as a part of a path.
 std::string time_folders(Draft& draft, const std::string& java, std::int64_t duration_ms) {
   const std::optional<std::string> format = date_format_of(java);
@@ -94,10 +98,7 @@ std::string time_folders(Draft& draft, const std::string& java, std::int64_t dur
     draft.note("timestamp.extractor", Outcome::differs, "the path has the record's timestamp, not the time of writing");
   std::string time = "timestamp";
   if (extractor == "recordfield") {
-    const std::string field =
-        "map_get(" + quoted_text(draft.take("timestamp.field").value_or("timestamp")) + ", " + draft.record.value + ')';
-    time = "(CASE WHEN is_str(" + field + ") THEN rfc3339_to_unix_ts(" + field + ", 'millisecond') ELSE " + field +
-           " END)";
+    time = "connect_partition_time(" + nested_field(draft, draft.take("timestamp.field").value_or("timestamp")) + ')';
   }
   // The path shows the start of a period, which matters only if it is more exact than the period.
   const auto shows = [&format](const char* field) { return format->find(field) != std::string::npos; };
@@ -126,9 +127,7 @@ std::string partition_folders(Draft& draft) {
   std::string folders;
   for (const std::string& name : database::parts_of(draft.take("partition.field.name").value_or("")))
     if (folders.size() < 1 << 16)
-      database::add_part(
-          folders, "/",
-          literal_pattern(name) + '=' + placeholder_of("mget(" + quoted_text(name) + ", " + draft.record.value + ')'));
+      database::add_part(folders, "/", literal_pattern(name) + '=' + placeholder_of(nested_field(draft, name)));
   if (partitioner != "FieldPartitioner" || folders.empty())
     draft.refuse("partitioner.class", "only the default, field, time-based, daily and hourly partitioners translate");
   return folders;
@@ -153,8 +152,15 @@ void translate_s3_sink(Draft& draft) {
   translate_bucket(draft);
   take_converter(draft, "key");
   translate_format(draft, take_converter(draft, "value"));
-  translate_transforms(draft, Side::sink);
-  if (draft.record.value != "payload") draft.settings["value"] = placeholder_of(draft.record.value);
+  translate_transforms(draft, Side::object_sink);
+  const std::string& value = draft.record.value;
+  if (draft.settings["format"] == "text" && value != "payload")
+    draft.refuse("transforms", "ByteArrayFormat writes values as they are");
+  draft.record.conditions.push_back("is_not_null_var(" + value + ')');
+  if (value != "payload")
+    draft.settings["value"] =
+        placeholder_of(draft.settings["format"] == "jsonl" ? "connect_json(" + value + ')' : value);
+  draft.settings["escape_path"] = "false";
   std::string path = literal_pattern(draft.take("topics.dir").value_or("topics"));
   database::add_part(path, "/", placeholder_of(draft.record.topic));
   draft.settings["path"] = path + '/' + partition_folders(draft);

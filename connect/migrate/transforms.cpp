@@ -18,7 +18,7 @@ namespace {
 
 using database::parts_of;
 
-/// A transform may mention the previous expression several times, so a long chain grows exponentially.
+/// A predicate mentions the previous expression twice, so a long chain grows exponentially.
 constexpr std::size_t kMaxExpressionBytes = 16 << 10;
 
 /// This is one transform. It changes `record`, which is a copy of the draft's.
@@ -37,25 +37,34 @@ struct Step {
     return value.value_or("");
   }
   std::string field(const std::string& name) const { return "mget(" + quoted_text(name) + ", " + record.value + ')'; }
-  void put(const std::string& name, const std::string& value) { record.value = with(name, value, record.value); }
-
-  /// Replaces the values of fields. All of them are read from the record as it was, which keeps the expression short.
-  void replace(const std::vector<std::pair<std::string, std::string>>& fields) {
-    for (const auto& [name, value] : fields) put(name, value);
+  /// Passes the value to one of the functions of rules/functions/kafka_connect.cpp.
+  void apply(const char* function, const std::string& arguments) {
+    if (record.value.size() <= kMaxExpressionBytes)
+      record.value = function + ('(' + record.value + ", " + arguments + ')');
   }
-
-  static std::string with(const std::string& name, const std::string& value, const std::string& map) {
-    return "mput(" + quoted_text(name) + ", " + value + ", " + map + ')';
+  void put(const std::string& name, const std::string& value) {
+    apply("connect_insert", quoted_text(name) + ", " + value);
+  }
+  /// Without a schema, some transforms add a missing field as null.
+  void complete(const std::string& name) {
+    if (draft.is_schemaless) put(name, "coalesce(mget(" + quoted_text(name) + ", " + draft.record.value + "), null)");
+  }
+  void refuse(std::string why) const { draft.refuse(option("type"), std::move(why)); }
+  /// A source's decimals are base64 already when its transforms see them.
+  void require_known_types() const {
+    if (side == Side::source && draft.settings["decimals"] == "precise")
+      refuse("in a source it translates only if decimal.handling.mode is string or double");
   }
 };
 
 std::string when(const std::string& condition, const std::string& then, const std::string& otherwise) {
-  return then == otherwise ? then : "CASE WHEN " + condition + " THEN " + then + " ELSE " + otherwise + " END";
+  return then == otherwise ? then : "(CASE WHEN " + condition + " THEN " + then + " ELSE " + otherwise + " END)";
 }
 
-/// Kafka Connect's transforms leave a null as it is.
-std::string unless_null(const std::string& value, const std::string& changed) {
-  return when("is_null_var(" + value + ')', "null", changed);
+std::string list_of(const std::vector<std::string>& names) {
+  std::string list;
+  for (const std::string& each : names) database::add_part(list, ", ", quoted_text(each));
+  return '[' + list + ']';
 }
 
 std::string whole_match(const std::string& regex) {
@@ -74,8 +83,14 @@ void route(Step& step, std::string_view regex, std::string_view replacement) {
     else
       ours.append(is_group ? "\\" : "").append(1, java[at]);
   }
+  // Java requires a whole match, and then replaces the first one, which may be shorter.
+  const std::string pattern = step.required(regex), &topic = step.record.topic;
+  const bool may_end_early = pattern.find('|') != std::string::npos || pattern.find('?') != std::string::npos;
+  const std::string replaced = "regex_replace(" + topic + ", " +
+                               (may_end_early ? quoted_text("^(?:" + pattern + ')') : whole_match(pattern)) + ", " +
+                               quoted_text(ours) + ')';
   step.record.topic =
-      "regex_replace(" + step.record.topic + ", " + whole_match(step.required(regex)) + ", " + quoted_text(ours) + ')';
+      may_end_early ? when("regex_match(" + topic + ", " + whole_match(pattern) + ')', replaced, topic) : replaced;
 }
 
 void regex_router(Step& step) {
@@ -95,8 +110,8 @@ void insert_field(Step& step) {
     if (const auto name = step.take(option)) step.put(name->substr(0, name->find_last_not_of("!?") + 1), value);
   };
   insert("topic.field", step.record.topic);
-  if (step.side == Side::sink) insert("partition.field", "partition");
-  if (step.side == Side::sink) insert("offset.field", "offset");
+  if (step.side != Side::source) insert("partition.field", "partition");
+  if (step.side != Side::source) insert("offset.field", "offset");
   insert("timestamp.field", "as_timestamp(timestamp)");
   if (step.draft.has(step.option("static.field"))) insert("static.field", quoted_text(step.required("static.value")));
 }
@@ -105,93 +120,70 @@ void replace_field(Step& step) {
   const auto list = [&step](std::string_view name, std::string_view former) {
     return parts_of(step.draft.take_any({step.option(name), step.option(former)}).value_or(""));
   };
-  const std::vector<std::string> included = list("include", "whitelist"), excluded = list("exclude", "blacklist");
-  const auto has = [&](const std::string& name) {
-    return std::ranges::count(excluded, name) == 0 && (included.empty() || std::ranges::count(included, name) != 0);
-  };
-  std::string value = included.empty() ? step.record.value : "map_new()";
-  const auto remove = [&value](const std::string& name) {
-    value = "map_remove(" + quoted_text(name) + ", " + value + ')';
-  };
-  for (const std::string& name : included)
-    if (has(name) && value.size() < kMaxExpressionBytes) value = Step::with(name, step.field(name), value);
-  for (const std::string& name : excluded) remove(name);
-  std::vector<std::pair<std::string, std::string>> renamed;
+  std::vector<std::string> renames;
   for (const std::string& rename : parts_of(step.take("renames").value_or(""))) {
     const std::vector<std::string> names = parts_of(rename, ':');
     if (names.size() != 2) return step.draft.refuse(step.option("renames"), "expected a list of OLD:NEW");
-    if (!has(names[0]) || renamed.size() > 100) continue;
-    remove(names[0]);
-    renamed.emplace_back(names[1], step.field(names[0]));
+    renames.insert(renames.end(), names.begin(), names.end());
   }
-  step.record.value = std::move(value);
-  step.replace(renamed);
+  step.apply("connect_fields", list_of(list("include", "whitelist")) + ", " + list_of(list("exclude", "blacklist")) +
+                                   ", " + list_of(renames));
 }
 
 void mask_field(Step& step) {
+  step.require_known_types();
   const std::optional<std::string> replacement = step.take("replacement");
-  std::vector<std::pair<std::string, std::string>> masked;
   for (const std::string& name : parts_of(step.required("fields"))) {
-    const std::string value = step.field(name);
-    const std::string number = replacement ? "json_decode(" + quoted_text(*replacement) + ')' : "0";
-    const std::string other =
-        when("is_bool(" + value + ')', "false",
-             when("is_array(" + value + ')', "[]", when("is_map(" + value + ')', "map_new()", "null")));
-    masked.emplace_back(name, when("is_str(" + value + ')', quoted_text(replacement.value_or("")),
-                                   when("is_num(" + value + ')', number, other)));
-    if (masked.size() > 100) break;
+    step.complete(name);
+    step.apply("connect_mask", quoted_text(name) + (replacement ? ", " + quoted_text(*replacement) : ""));
   }
-  step.replace(masked);
 }
 
 void cast(Step& step) {
-  std::vector<std::pair<std::string, std::string>> changed;
+  constexpr auto kTypes =
+      std::to_array<std::string_view>({"int8", "int16", "int32", "int64", "float32", "float64", "boolean", "string"});
+  step.require_known_types();
   for (const std::string& each : parts_of(step.required("spec"))) {
     const std::vector<std::string> parts = parts_of(each, ':');
-    const std::string type = parts.size() == 2 ? parts[1] : "";
-    const std::string function = type.starts_with("int")     ? "int"
-                                 : type.starts_with("float") ? "float"
-                                 : type == "string"          ? "str"
-                                 : type == "boolean"         ? "bool"
-                                                             : "";
-    if (function.empty() || changed.size() > 100)
+    if (parts.size() != 2 || std::ranges::count(kTypes, lower_case(parts[1])) == 0)
       return step.draft.refuse(step.option("spec"), "expected a list of FIELD:TYPE");
-    const std::string value = step.field(parts[0]);
-    std::string converted = function;
-    converted.append("(").append(value).append(")");
-    changed.emplace_back(parts[0], unless_null(value, converted));
+    step.complete(parts[0]);
+    step.apply("connect_cast", quoted_text(parts[0]) + ", " + quoted_text(lower_case(parts[1])));
   }
-  step.replace(changed);
 }
 
 void timestamp_converter(Step& step) {
-  const std::string name = step.required("field"), value = step.field(name);
+  const std::string name = step.required("field");
   const std::string target = step.draft.choose(step.option("target.type"), {"timestamp", "unix", "string"});
   step.draft.choose(step.option("unix.precision"), {"milliseconds"});
   const std::optional<std::string> java = step.take("format");
   const std::optional<std::string> format = date_format_of(java.value_or(""));
-  if (!format || (!java && target == "string"))
+  // Here, YYYY is the year of the week.
+  if (!format || (!java && target == "string") || java.value_or("").find("YYYY") != std::string::npos)
     return step.draft.refuse(step.option("format"), "expected a format of yyyy, MM, dd, HH, mm, ss, SSS and Z");
-  const std::string parsed = "date_to_unix_ts('millisecond', " + quoted_text(*format) + ", " + value + ')';
-  const std::string time = java ? when("is_str(" + value + ')', parsed, value) : value;
-  step.put(name, unless_null(value, target == "timestamp" ? "as_timestamp(" + time + ')'
-                                    : target == "unix"    ? '(' + time + " + 0)"
-                                                          : "format_date('millisecond', 'Z', " + quoted_text(*format) +
-                                                             ", " + time + ')'));
+  step.complete(name);
+  step.apply("connect_time",
+             quoted_text(name) + ", " + quoted_text(target) + (java ? ", " + quoted_text(*format) : ""));
 }
 
 void extract_field(Step& step) {
+  if (step.side == Side::source) step.refuse("in a source it would have to make tombstones; see ExtractNewRecordState");
   step.record.value = step.field(step.required("field"));
 }
 
 void hoist_field(Step& step) {
-  const std::string& value = step.record.value;
-  step.record.value = Step::with(step.required("field"), value, "map_new()");
+  if (step.side == Side::source || step.draft.deletes_rows)
+    step.refuse("it would make values of tombstones, which stay so in Braid");
+  step.record.value = "mput(" + quoted_text(step.required("field")) + ", " + step.record.value + ", map_new())";
 }
 
 void flatten(Step& step) {
-  step.record.value =
-      "map_flatten(" + step.record.value + ", " + quoted_text(step.take("delimiter").value_or(".")) + ')';
+  if (!step.draft.is_schemaless)
+    step.refuse(
+        "with schemas it makes a null of each field of a null struct; it translates only for JSON without them");
+  const std::string value = step.record.value;
+  step.record.value = when("is_null_var(" + value + ')', "null",
+                           "map_flatten(" + value + ", " + quoted_text(step.take("delimiter").value_or(".")) + ')');
 }
 
 void filter(Step& step) {
@@ -204,11 +196,12 @@ std::string deletion_mode(const Step& step) {
   const std::string tombstones = step.option("drop.tombstones"), deletions = step.option("delete.handling.mode");
   if (!draft.has(tombstones) && !draft.has(deletions))
     return draft.choose(step.option("delete.tombstone.handling.mode"),
-                        {"tombstone", "drop", "rewrite", "rewrite-with-tombstone"});
+                        {"tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"});
   const bool drops_tombstones = draft.flag(tombstones, true);
   const std::string mode = draft.choose(deletions, {"drop", "none", "rewrite"});
   if (mode == "rewrite") return drops_tombstones ? "rewrite" : "rewrite-with-tombstone";
-  return mode == "drop" && drops_tombstones ? "drop" : "tombstone";
+  if (mode == "drop") return drops_tombstones ? "drop" : "only-tombstones";
+  return drops_tombstones ? "tombstone" : "both-as-tombstones";
 }
 
 void add_event_fields(Step& step, const std::string& event) {
@@ -229,22 +222,26 @@ void add_event_fields(Step& step, const std::string& event) {
 void extract_new_record_state(Step& step) {
   if (!step.is_first)
     return step.draft.refuse(step.option("type"), "it translates only before other transforms of the value");
+  if (step.side == Side::object_sink && step.draft.is_schemaless)
+    return step.refuse("Debezium recognizes its events only by their schemas");
   const std::string event = step.record.value, mode = deletion_mode(step);
-  const std::string is_deletion = event + ".op = 'd'";
-  if (mode == "drop" || mode == "rewrite") step.record.conditions.emplace_back("payload IS NOT NULL");
-  step.record.conditions.push_back("NOT (" + event + ".op = 't')");
-  if (mode.starts_with("rewrite")) {
-    step.record.value = when(is_deletion, event + ".before", event + ".after");
-    step.put("__deleted", when(is_deletion, "'true'", "'false'"));
-  } else {
-    // The tombstone that follows a deletion stands for it.
-    step.record.conditions.push_back("NOT (" + is_deletion + ')');
-    step.record.value = event + ".after";
-    if (step.side == Side::source && mode == "tombstone") step.draft.settings["tombstones"] = "true";
-  }
-  // A sink can also get records that were flattened at their source.
+  const std::string is_event = step.side == Side::source ? "true" : "is_map(" + event + ".source)";
+  const auto has_operation = [&](const char* op) {
+    return (step.side == Side::source ? "" : is_event + " AND ") + event + ".op = " + quoted_text(op);
+  };
+  const bool rewrites = mode.starts_with("rewrite"), drops_deletions = mode == "drop" || mode == "only-tombstones";
+  // A source cannot make a tombstone of an event, so the one that follows it stands for it.
+  const bool uses_tombstone = step.side == Side::source && !rewrites && !drops_deletions;
+  if (uses_tombstone && !step.draft.skips_deletions) step.draft.settings["tombstones"] = "true";
+  if (!uses_tombstone && mode != "rewrite-with-tombstone" && !mode.ends_with("tombstones"))
+    step.record.conditions.push_back("is_not_null_var(" + event + ')');
+  step.record.conditions.push_back("NOT (" + has_operation("t") + ')');
+  if (uses_tombstone || drops_deletions) step.record.conditions.push_back("NOT (" + has_operation("d") + ')');
+  step.record.value = rewrites ? when(event + ".op = 'd'", event + ".before", event + ".after") : event + ".after";
   add_event_fields(step, event);
-  if (step.side == Side::sink) step.record.value = when("is_map(" + event + ".source)", step.record.value, event);
+  if (rewrites) step.put("__deleted", when(event + ".op = 'd'", "'true'", "'false'"));
+  // A sink can also get records that were flattened at their source.
+  if (step.side != Side::source) step.record.value = when(is_event, step.record.value, event);
 }
 
 struct Transform {
@@ -276,7 +273,7 @@ std::optional<std::string> take_predicate(const Step& step, const Settings& give
   const std::string condition =
       type == "TopicNameMatches"    ? "regex_match(" + step.record.topic + ", " + whole_match(option(".pattern")) + ')'
       : type == "HasHeaderKey"      ? "is_not_null(mget(" + quoted_text(option(".name")) + ", headers))"
-      : type == "RecordIsTombstone" ? "payload IS NULL"
+      : type == "RecordIsTombstone" ? "is_null_var(" + step.record.value + ')'
                                     : "";
   if (condition.empty())
     step.draft.refuse(step.option("predicate"), "only TopicNameMatches, HasHeaderKey and RecordIsTombstone translate");

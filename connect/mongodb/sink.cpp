@@ -127,7 +127,7 @@ class MongoSink final : public Sink {
     const Item& item = view.item();
     // The time tells a topic that was made anew, whose offsets begin again.
     if (!id_)
-      return item.topic + "/" + std::to_string(item.partition) + "/" + std::to_string(item.offset) + "/" +
+      return item.topic + "/" + std::to_string(item.own_partition()) + "/" + std::to_string(item.own_offset()) + "/" +
              std::to_string(item.time_ms);
     Json id = id_->value(view);
     if (id.get<std::nullptr_t>()) throw Refused("it has no value for `id`");

@@ -70,9 +70,10 @@ constexpr unsigned kNoSuchTable = 1146, kMixedCollations = 1267, kOutOfRange = 1
 [[noreturn]] void throw_failure(unsigned number, std::string_view state, const char* message) {
   const std::string reason = std::string(message) + " (error " + std::to_string(number) + ")";
   if (number == kOutOfRange && reason.find("'cot(") != reason.npos && reason.find("<=>") != reason.npos)
-    throw Refused("a row with another key has the same value in a unique index");  // mysql_update of table_target.cpp
+    throw Refused(
+        "a row with another key has the same value in a unique index");  // mysql_update of table_statements.cpp
   bool blames_row = state.starts_with("22") || state.starts_with("23") || state.starts_with("45");
-  for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1300})
+  for (const unsigned each : {1265, 1364, 1366, 1411, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1300})
     blames_row |= number == each;
   // Only a value is coercible. Two columns, or one and a procedure's parameter, clash for every row.
   blames_row |= number == kMixedCollations && reason.find(",COERCIBLE)") != reason.npos;
@@ -100,6 +101,9 @@ Column column_of(const Cells& row) {
   const std::string& type = row.at(1).value();
   Column column{row.at(0).value(), column_type(std::string_view(type).substr(0, type.find_first_of("( ")))};
   column.is_bits = type.starts_with("bit(");
+  column.is_flag = type == "bit(1)" || type.starts_with("tinyint(1)");
+  column.is_labels = type.starts_with("enum") || type.starts_with("set");
+  column.is_plain_bigint = (type == "bigint" || type == "bigint(20)") && row.at(2) == "YES" && !row.at(4);
   column.is_required = row.at(2) == "NO" && !row.at(4) && row.at(5).value_or("").empty() && !type.starts_with("enum");
   if (column.type == Column::Type::integer) column.scale = 0;
   if (const std::size_t comma = type.find(','); column.is_number() && comma != type.npos)

@@ -127,6 +127,8 @@ class Puller final : public Source {
     return {std::move(gathered.items), position()};
   }
 
+  void probe() override { checked(connection_.ask("STREAM.INFO." + stream_), "stream '" + stream_ + "'"); }
+
   void acknowledge() override {
     for (const std::string& reply : std::exchange(unacknowledged_, {})) connection_.publish({reply, {}, "+ACK"});
   }

@@ -93,7 +93,7 @@ std::optional<Pattern> pattern_if_given(const Options& options, std::string_view
 std::string identity_of(const Task& task, const Item& item) {
   // The time tells it from one at the same place of a topic that was made anew.
   std::string identity = task.options.text("name") + ':' + item.topic;
-  for (const std::int64_t part : {std::int64_t{item.partition}, item.offset, item.time_ms})
+  for (const std::int64_t part : {std::int64_t{item.own_partition()}, item.own_offset(), item.time_ms})
     identity += ':' + std::to_string(part);
   return identity;
 }

@@ -46,22 +46,38 @@ std::string json_of(const database::Cell& cell, std::uint32_t type) {
   return is_number || column_type(type) == Type::json ? *cell : to_json(*cell);
 }
 
-enum class Part : std::uint8_t { all, key };
+enum class Part : std::uint8_t { key, before, after };
+
+/// Debezium has every column in each row. The server leaves out an old row's other columns, and large values that are
+/// unchanged.
+std::string debezium_value(const Relation::Attribute& it, const std::optional<database::Cell>& cell, Part part,
+                           const ChangeEvents::Style& style) {
+  const DebeziumType type{it.type, it.modifier, it.is_array, style.encoding};
+  if (cell && *cell) return debezium_json(**cell, type);
+  if (!cell && part == Part::after) return debezium_placeholder(type);
+  if (!it.is_required && !(it.has_default && style.writes_null_as_default)) return "null";
+  return it.constant_default ? debezium_json(*it.constant_default, type) : debezium_zero(type, it.has_default);
+}
 
 /// `json_columns` receives the members of database::kJsonColumnsHeader, for an object that will start at `offset`.
-std::string object_of(const Relation& relation, const Tuple* tuple, Part part, ValueEncoding encoding,
+std::string object_of(const Relation& relation, const Tuple* tuple, Part part, const ChangeEvents::Style& style,
                       std::size_t offset = 0, Json::Object* json_columns = nullptr) {
   if (!tuple) return "null";
+  const bool is_debezium = style.encoding != ValueEncoding::text;
+  std::vector<std::size_t> order;
+  for (std::size_t i = 0; i < tuple->size(); ++i)
+    if ((is_debezium || (*tuple)[i]) && (part != Part::key || relation.attributes[i].is_key)) order.push_back(i);
+  if (part == Part::key)
+    std::ranges::stable_sort(order, {}, [&](std::size_t i) { return relation.attributes[i].place_in_key; });
   std::string object = "{";
-  for (std::size_t i = 0; i < tuple->size(); ++i) {
+  for (const std::size_t i : order) {
     const Relation::Attribute& attribute = relation.attributes[i];
-    if (!(*tuple)[i] || (part == Part::key && !attribute.is_key)) continue;
     object.append(object.size() > 1, ',').append(to_json(attribute.name)) += ':';
-    const database::Cell& cell = *(*tuple)[i];
-    if (encoding != ValueEncoding::text) {
-      object += cell ? debezium_json(*cell, attribute.type, attribute.modifier, encoding) : "null";
+    if (is_debezium) {
+      object += debezium_value(attribute, (*tuple)[i], part, style);
       continue;
     }
+    const database::Cell& cell = *(*tuple)[i];
     if (json_columns && cell && column_type(attribute.type) == database::Column::Type::json &&
         (attribute.type == kJsonType || *cell == "null"))
       json_columns->emplace_back(attribute.name, Json::Array{static_cast<std::int64_t>(offset + object.size()),
@@ -73,13 +89,14 @@ std::string object_of(const Relation& relation, const Tuple* tuple, Part part, V
 
 }  // namespace
 
-ChangeEvents::ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys, CompleteRow complete_row)
+ChangeEvents::ChangeEvents(std::string_view database, bool has_tombstones, Describe describe, CompleteRow complete_row)
     : database_(to_json(database)),
       has_tombstones_(has_tombstones),
-      mark_keys_(std::move(mark_keys)),
+      describe_(std::move(describe)),
       complete_row_(std::move(complete_row)) {}
 
-void ChangeEvents::read(std::string_view message, std::vector<Item>& items) {
+void ChangeEvents::read(std::string_view message, std::vector<Item>& items, std::uint64_t lsn) {
+  change_lsn_ = lsn;
   ByteReader reader(Bytes::literal(message));  // no slice of it is kept
   const char kind = static_cast<char>(reader.u8());
   if (kind == 'R') {
@@ -100,13 +117,13 @@ void ChangeEvents::read(std::string_view message, std::vector<Item>& items) {
 void ChangeEvents::read_relation(ByteReader& reader) {
   const std::uint32_t oid = reader.u32();
   Relation relation{read_name(reader), read_name(reader)};
-  const bool is_identity_full = reader.u8() == 'f';
+  relation.is_identity_full = reader.u8() == 'f';
   for (std::uint16_t left = reader.u16(); left > 0 && !reader.failed(); --left) {
     const bool is_key = reader.u8() & 1;
     relation.attributes.push_back({read_name(reader), reader.u32(), is_key, reader.i32()});
   }
   require_form(!reader.failed());
-  if (is_identity_full) mark_keys_(oid, relation);
+  if (relation.is_identity_full || style_.encoding != ValueEncoding::text) describe_(oid, relation);
   relations_.insert_or_assign(oid, std::move(relation));
 }
 
@@ -142,7 +159,8 @@ void ChangeEvents::read_change(char kind, ByteReader& reader, std::vector<Item>&
   }
   // Under its new key the row may be in another partition, and whoever keeps rows by key has to drop the old one.
   if (has_new_key) add_deletion(relation, *before, items);
-  if (has_new_key && complete_row_ && !std::ranges::all_of(after, [](const auto& each) { return each.has_value(); }))
+  if (has_new_key && complete_row_ && style_.encoding == ValueEncoding::text &&
+      !std::ranges::all_of(after, [](const auto& each) { return each.has_value(); }))
     complete_row_(relation, after);
   const bool is_update = kind == 'U' && !has_new_key;
   items.push_back(
@@ -163,21 +181,29 @@ void ChangeEvents::add_row(const Relation& relation, const Tuple& row, const Tra
 Item ChangeEvents::event(char op, const Relation& relation, const Tuple* before, const Tuple* after,
                          const Transaction& in) const {
   Item item{.topic = relation.schema + "." + relation.table, .time_ms = in.time_ms};
-  if (std::string key = object_of(relation, after ? after : before, Part::key, encoding_); key != "{}" && key != "null")
+  if (std::string key = object_of(relation, after ? after : before, Part::key, style_); key != "{}" && key != "null")
     item.key = std::move(key);
   std::string& json = item.value.emplace(R"({"before":)");
-  json.append(object_of(relation, before, Part::all, encoding_)).append(R"(,"after":)");
+  json.append(object_of(relation, before, Part::before, style_)).append(R"(,"after":)");
   Json::Object json_columns;
-  json.append(object_of(relation, after, Part::all, encoding_, json.size(), &json_columns))
+  json.append(object_of(relation, after, Part::after, style_, json.size(), &json_columns))
       .append(R"(,"op":")")
       .append(1, op);
   if (!json_columns.empty()) item.headers.emplace_back(database::kJsonColumnsHeader, to_json(std::move(json_columns)));
   json.append(R"(","ts_ms":)").append(std::to_string(in.time_ms));
   json.append(R"(,"source":{"connector":"postgresql","db":)").append(database_);
   json.append(R"(,"schema":)").append(to_json(relation.schema)).append(R"(,"table":)").append(to_json(relation.table));
-  if (encoding_ != ValueEncoding::text) json.append(R"(,"ts_ms":)").append(std::to_string(in.time_ms));
   json.append(R"(,"txId":)").append(op == 'r' ? "null" : std::to_string(in.id));
-  json.append(R"(,"lsn":)").append(std::to_string(in.commit_lsn)).append("}}");
+  const bool is_debezium = style_.encoding != ValueEncoding::text;
+  json.append(R"(,"lsn":)").append(std::to_string(is_debezium && op != 'r' ? change_lsn_ : in.commit_lsn));
+  if (is_debezium) {
+    const std::string times =
+        R"(,"ts_us":)" + std::to_string(in.time_ms) + R"(000,"ts_ns":)" + std::to_string(in.time_ms) + "000000";
+    json.append(R"(,"name":)").append(to_json(style_.source_name)).append(R"(,"xmin":null,"snapshot":)");
+    json.append(op == 'r' ? R"("true")" : R"("false")").append(R"(,"ts_ms":)").append(std::to_string(in.time_ms));
+    json.append(times).append(R"(},"transaction":null)").append(times);
+  }
+  json.append(is_debezium ? "}" : "}}");
   return item;
 }
 

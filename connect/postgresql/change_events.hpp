@@ -21,9 +21,16 @@ struct Relation {
     std::uint32_t type = 0;
     bool is_key = false;
     std::int32_t modifier = -1;  ///< This holds the precision or scale of the type, if the column has one.
+    // The catalog adds the rest for Debezium's encoding (table_facts.hpp).
+    std::int32_t place_in_key = 0;
+    bool is_array = false;  ///< `type` is then that of its elements.
+    bool is_required = false;
+    bool has_default = false;
+    database::Cell constant_default = {};
   };
   std::string schema, table;
   std::vector<Attribute> attributes = {};
+  bool is_identity_full = true;  ///< The server has not marked the key.
 };
 
 /// By attribute. Nothing where the server has not said: a large value that is unchanged, or more than an old row's key.
@@ -36,17 +43,23 @@ class ChangeEvents {
     std::int64_t time_ms = 0;
     std::uint32_t id = 0;
   };
-  /// With REPLICA IDENTITY FULL the server calls every column a key: this is asked to mark those that are.
-  using MarkKeys = std::function<void(std::uint32_t oid, Relation& relation)>;
+  /// Adds what the catalog knows. With REPLICA IDENTITY FULL the server calls every column a key, so this has to mark
+  /// those that are.
+  using Describe = std::function<void(std::uint32_t oid, Relation& relation)>;
+  struct Style {
+    ValueEncoding encoding = ValueEncoding::text;
+    bool writes_null_as_default = false;
+    std::string source_name = {};
+  };
 
   /// The server leaves out large values that an update did not change. This fetches them for a row with a new key.
   using CompleteRow = std::function<void(const Relation& relation, Tuple& row)>;
-  ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys, CompleteRow complete_row = {});
+  ChangeEvents(std::string_view database, bool has_tombstones, Describe describe, CompleteRow complete_row = {});
 
-  void encode_as(ValueEncoding encoding) { encoding_ = encoding; }
+  void write_as(Style style) { style_ = std::move(style); }
 
   /// Adds what a message of the plugin yields. Throws Unavailable for one that is malformed.
-  void read(std::string_view message, std::vector<Item>& items);
+  void read(std::string_view message, std::vector<Item>& items, std::uint64_t lsn = 0);
   /// A row of the snapshot.
   void add_row(const Relation& relation, const Tuple& row, const Transaction& snapshot, std::vector<Item>& items);
 
@@ -64,8 +77,9 @@ class ChangeEvents {
 
   std::string database_;  ///< as JSON
   bool has_tombstones_;
-  ValueEncoding encoding_ = ValueEncoding::text;
-  MarkKeys mark_keys_;
+  Style style_;
+  std::uint64_t change_lsn_ = 0;
+  Describe describe_;
   CompleteRow complete_row_;
   std::map<std::uint32_t, Relation> relations_;
   std::optional<Transaction> transaction_;

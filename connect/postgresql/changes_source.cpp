@@ -9,6 +9,7 @@
 
 #include "connect/database/values.hpp"
 #include "connect/postgresql/publication.hpp"
+#include "connect/postgresql/table_facts.hpp"
 #include "model/byte_io.hpp"
 
 namespace braid::connect::postgresql {
@@ -76,12 +77,12 @@ class ChangesSource final : public Source {
         connection_(task, Connection::For::replication),
         events_(
             task.options.text("database"), task.options.flag("tombstones"),
-            [&task](auto oid, Relation& relation) {
-              Connection other(task, Connection::For::statements);
-              mark_keys(other, oid, relation);
+            [this](auto oid, Relation& relation) {
+              TableFacts(reader(), task_, std::to_string(oid)).apply_to(relation);
             },
             [this](const Relation& relation, Tuple& row) { complete_row(relation, row); }) {
-    events_.encode_as(encoding_of(task.options));
+    events_.write_as(
+        {encoding_of(task.options), task.options.flag("null_as_default"), task.options.text("source_name")});
     prepare_session(connection_);
     if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
       throw Unavailable("the server needs wal_level = logical");
@@ -130,12 +131,16 @@ class ChangesSource final : public Source {
     position_ = {std::max(stored.lsn, *slot_lsn_), stored.commit_lsn, stored.changes, server_};
   }
 
-  void complete_row(const Relation& relation, Tuple& row) try {
+  Connection& reader() {
     if (!reader_) prepare_session(reader_.emplace(task_, Connection::For::statements));
-    if (read_absent_values(*reader_, relation, row)) return;
+    return *reader_;
+  }
+
+  void complete_row(const Relation& relation, Tuple& row) try {
+    if (read_absent_values(reader(), relation, row)) return;
     // The stream can have a transaction a moment before other sessions see it.
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
-    read_absent_values(*reader_, relation, row);
+    read_absent_values(reader(), relation, row);
   } catch (const std::runtime_error& error) {
     // The table or a column has been dropped or changed since, or may not be read. Trying again would not help.
     const std::string_view reason = error.what();
@@ -162,7 +167,7 @@ class ChangesSource final : public Source {
       // A new slot comes with the snapshot that it begins at. That of an old one is gone: the tables are read as they
       // are now, and then come all changes since the slot, which lead to the same rows.
       position_ = StreamPosition{.lsn = slot_lsn_ ? *slot_lsn_ : create_slot(has_snapshot), .server = server_};
-      if (has_snapshot) return void(snapshot_.emplace(connection_, task_.options.text("publication"), position_->lsn));
+      if (has_snapshot) return void(snapshot_.emplace(connection_, task_, position_->lsn));
     }
     const std::string publication = database::quoted_name(connection_.dialect, task_.options.text("publication"));
     connection_.begin_stream("START_REPLICATION SLOT \"" + slot_ + "\" LOGICAL " + lsn_text(position_->lsn) +
@@ -199,7 +204,7 @@ class ChangesSource final : public Source {
     const std::uint64_t lsn = reader.u64();
     reader.skip(8);
     if (kind == 'w' && message_.size() > 25) {
-      read_change(std::string_view(message_).substr(25), items);
+      read_change(std::string_view(message_).substr(25), lsn, items);
       return !task_.is_ending;
     }
     const bool wants_reply = reader.u8();
@@ -211,9 +216,9 @@ class ChangesSource final : public Source {
     return false;
   }
 
-  void read_change(std::string_view message, std::vector<Item>& items) {
+  void read_change(std::string_view message, std::uint64_t lsn, std::vector<Item>& items) {
     const std::size_t before = items.size();
-    events_.read(message, items);
+    events_.read(message, items, lsn);
     position_->lsn = std::max(position_->lsn, events_.end_lsn());
     if (!events_.transaction()) changes_seen_ = 0;
     if (items.size() == before) return;
@@ -245,7 +250,7 @@ class ChangesSource final : public Source {
   const Task& task_;
   std::string slot_;  ///< it and the publication are plain names: the driver's check
   Connection connection_;
-  std::optional<Connection> reader_;  ///< For `complete_row`.
+  std::optional<Connection> reader_;  ///< For queries while the first one streams.
   ChangeEvents events_;
   std::optional<Statement> publishing_;
   std::optional<std::uint64_t> slot_lsn_;

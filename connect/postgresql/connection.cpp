@@ -108,6 +108,11 @@ bool has_failed(const PGresult* result) {
   const char* const message = pq().PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
   if (!state || !message) throw Unavailable(first_line(pq().PQresultErrorMessage(result)));
   const std::string reason = std::string(message) + " (SQLSTATE " + state + ")";
+  // The table's owner can repair these without changing the row: a missing partition, and an exhausted sequence.
+  const char* const function = pq().PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
+  if (function && std::string_view(function) == "ExecFindPartition")
+    throw Unavailable(reason + "; create its partition, or a default one");
+  if (std::string_view(state) == "2200H") throw Unavailable(reason);
   if (blames_row(state) || is_malformed_value(result, state) || names_nothing(result, state)) throw Refused(reason);
   throw Unavailable(reason);
 }
@@ -318,7 +323,7 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
       " ELSE atttypid END, typname LIKE '!_%' ESCAPE '!', " +
       may_be_copied + ", CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END," +
       " attnotnull AND NOT atthasdef AND typdefault IS NULL, " + (catalog_tells ? "attidentity" : "''::text") +
-      " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
+      ", atttypid = 20 AND NOT attnotnull AND NOT atthasdef FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
       " WHERE attrelid = " +
       literal(table) + "::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum"};
   std::vector<Cells> rows;
@@ -336,7 +341,8 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
                        .is_array = row.at(2) == "t" || is_array_type(type),
                        .may_be_copied = row.at(3) == "t",
                        .is_required = row.at(5) == "t" && row.at(6) == "",
-                       .is_identity = row.at(6) == "a"});
+                       .is_identity = row.at(6) == "a",
+                       .is_plain_bigint = row.at(7) == "t"});
   }
   return columns;
 }

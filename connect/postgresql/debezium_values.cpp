@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
 #include <chrono>
 #include <cmath>
@@ -21,7 +22,8 @@ namespace {
 using Encoded = std::optional<std::string>;
 
 constexpr std::int64_t kSecondUs = 1'000'000, kDayUs = 86'400 * kSecondUs;
-constexpr std::uint32_t kIntervalType = 1186, kZonedTimeType = 1266;
+constexpr std::uint32_t kIntervalType = 1186, kZonedTimeType = 1266, kMoneyType = 790, kPointType = 600;
+constexpr std::uint32_t kBitType = 1560, kVaryingBitType = 1562, kUuidType = 2950;
 
 /// Reads numbers and separators from the front of a text, and remembers whether one was missing.
 class TimeReader {
@@ -167,7 +169,8 @@ Encoded binary(const std::string& text) {
 
 Encoded decimal(const std::string& text, std::int32_t modifier, ValueEncoding encoding) {
   const bool is_finite = is_json_number(text) && text.find_first_of("eE") == std::string::npos;
-  if (encoding == ValueEncoding::debezium_double) return is_finite ? Encoded(text) : std::nullopt;
+  if (encoding == ValueEncoding::debezium_double)
+    return is_finite ? Encoded(text.find('.') == std::string::npos ? text + ".0" : text) : std::nullopt;
   if (encoding == ValueEncoding::debezium_string)
     return to_json(text == "NaN"         ? "NAN"
                    : text == "Infinity"  ? "POSITIVE_INFINITY"
@@ -185,29 +188,41 @@ Encoded decimal(const std::string& text, std::int32_t modifier, ValueEncoding en
   return modifier >= 4 ? unscaled : R"({"scale":)" + std::to_string(printed) + R"(,"value":)" + unscaled + '}';
 }
 
-/// Returns 0 if the type is not an array of a known type.
-std::uint32_t element_type(std::uint32_t type) {
-  static constexpr auto kElements = std::to_array<std::pair<std::uint32_t, std::uint32_t>>({{199, 114},
-                                                                                            {1000, 16},
-                                                                                            {1005, 21},
-                                                                                            {1007, 23},
-                                                                                            {1009, 25},
-                                                                                            {1014, 1042},
-                                                                                            {1015, 1043},
-                                                                                            {1016, 20},
-                                                                                            {1021, 700},
-                                                                                            {1022, 701},
-                                                                                            {1115, 1114},
-                                                                                            {1182, 1082},
-                                                                                            {1183, 1083},
-                                                                                            {1185, 1184},
-                                                                                            {1231, 1700},
-                                                                                            {1270, 1266},
-                                                                                            {2951, 2950},
-                                                                                            {3807, 3802}});
-  for (const auto& [array, element] : kElements)
-    if (array == type) return element;
-  return 0;
+/// Debezium takes two of its digits for the fraction.
+Encoded money(std::string text, ValueEncoding encoding) {
+  const bool is_negative = text.find_first_of("-(") != std::string::npos;
+  std::erase_if(text, [](char c) { return c < '0' || c > '9'; });
+  const auto cents = Decimal::parse((is_negative ? "-" : "") + text);
+  return cents ? decimal(cents->shifted(-2).text(2), (19 << 16 | 2) + 4, encoding) : std::nullopt;
+}
+
+/// One bit is a boolean, and more are a number in little-endian bytes.
+Encoded bits(const std::string& text, std::int32_t length) {
+  if (length == 1) return text == "1" ? "true" : "false";
+  std::string bytes((text.size() + 7) / 8, '\0');
+  for (std::size_t i = 0; i < text.size(); ++i)
+    if (text[text.size() - 1 - i] == '1') bytes[i / 8] = static_cast<char>(bytes[i / 8] | 1 << i % 8);
+  return to_json(http::base64_of(bytes));
+}
+
+/// Java prints a whole double with a point, by which readers tell its type.
+Encoded real_number(const std::string& text) {
+  if (!is_json_number(text)) return std::nullopt;
+  return text.find_first_of(".eE") == std::string::npos ? text + ".0" : text;
+}
+
+Encoded point(const std::string& text) {
+  const std::size_t comma = text.find(',');
+  if (comma == std::string::npos || comma == 0 || text.size() < comma + 2) return std::nullopt;
+  const Encoded x = real_number(text.substr(1, comma - 1)),
+                y = real_number(text.substr(comma + 1, text.size() - comma - 2));
+  if (!x || !y) return std::nullopt;
+  std::string well_known("\1\1\0\0\0", 5);
+  for (const std::string& each : {*x, *y}) {
+    const auto bytes = std::bit_cast<std::array<char, 8>>(Decimal::parse(each).value_or(Decimal()).to_double());
+    well_known.append(bytes.begin(), bytes.end());
+  }
+  return R"({"x":)" + *x + R"(,"y":)" + *y + R"(,"wkb":)" + to_json(http::base64_of(well_known)) + R"(,"srid":null})";
 }
 
 /// Removes an element of an array and the comma after it. Returns nothing for NULL.
@@ -230,14 +245,16 @@ Encoded array(std::string_view text, std::uint32_t type, std::int32_t modifier, 
   for (std::string_view rest = text.substr(1, text.size() - 2); !rest.empty();) {
     const std::optional<std::string> element = take_element(rest);
     json.append(json.size() > 1 ? "," : "")
-        .append(element ? debezium_json(*element, type, modifier, encoding) : "null");
+        .append(element ? debezium_json(*element, {type, modifier, false, encoding}) : "null");
   }
   return json + ']';
 }
 
 Encoded encoded(const std::string& text, std::uint32_t type, std::int32_t modifier, ValueEncoding encoding) {
   using Type = database::Column::Type;
-  if (element_type(type) != 0) return array(text, element_type(type), modifier, encoding);
+  if (type == kMoneyType) return money(text, encoding);
+  if (type == kBitType || type == kVaryingBitType) return bits(text, modifier);
+  if (type == kPointType) return point(text);
   if (type == kIntervalType) return interval(text);
   if (type == kZonedTimeType) return zoned_time(text);
   TimeReader reader(text);
@@ -245,9 +262,10 @@ Encoded encoded(const std::string& text, std::uint32_t type, std::int32_t modifi
     case Type::boolean:
       return text == "t" ? "true" : "false";
     case Type::integer:
+      return is_json_number(text) ? Encoded(text) : std::nullopt;
     case Type::float32:
     case Type::float64:
-      return is_json_number(text) ? Encoded(text) : std::nullopt;
+      return real_number(text);
     case Type::bytes:
       return binary(text);
     case Type::decimal:
@@ -267,9 +285,38 @@ Encoded encoded(const std::string& text, std::uint32_t type, std::int32_t modifi
 
 }  // namespace
 
-std::string debezium_json(const std::string& text, std::uint32_t type, std::int32_t modifier, ValueEncoding encoding) {
-  Encoded json = encoded(text, type, modifier, encoding);
+std::string debezium_json(const std::string& text, const DebeziumType& type) {
+  Encoded json = type.is_array ? array(text, type.oid, type.modifier, type.encoding)
+                               : encoded(text, type.oid, type.modifier, type.encoding);
   return json ? std::move(*json) : to_json(text);
+}
+
+std::string debezium_placeholder(const DebeziumType& type) {
+  using Type = database::Column::Type;
+  const std::string words = "__debezium_unavailable_value";
+  const Json value = column_type(type.oid) == Type::bytes ? http::base64_of(words) : words;
+  if (!type.is_array) return to_json(value);
+  Json::Array items;
+  for (const char each : words) items.emplace_back(std::int64_t{each});
+  return to_json(column_type(type.oid) == Type::integer ? items : Json::Array(1, value));
+}
+
+std::string debezium_zero(const DebeziumType& type, bool is_default) {
+  using Type = database::Column::Type;
+  const Type kind = column_type(type.oid);
+  if (type.is_array) return "[]";
+  if (type.oid == kZonedTimeType) return R"("00:00:00Z")";
+  if (kind == Type::timestamp)
+    return is_default ? debezium_json("1970-01-01 00:00:00+00", type) : R"("1970-01-01T00:00:00Z")";
+  if (is_default && type.oid == kUuidType) return R"("00000000-0000-0000-0000-000000000000")";
+  if (is_default && kind == Type::json) return R"("{}")";
+  if (kind == Type::date || kind == Type::time_of_day || kind == Type::local_timestamp || type.oid == kIntervalType)
+    return "0";
+  const bool is_number =
+      (kind >= Type::boolean && kind <= Type::float64) || type.oid == kMoneyType || type.oid == kBitType;
+  const bool has_scale = kind == Type::decimal && type.modifier > 4 && ((type.modifier - 4) & 0x7ff) < 1024;
+  if (has_scale) return debezium_json(Decimal().text((type.modifier - 4) & 0x7ff), type);
+  return is_number ? debezium_json("0", type) : R"("")";
 }
 
 }  // namespace braid::connect::postgresql

@@ -24,6 +24,10 @@ database::Complaint check_changes(const Options& options) {
   }
   if (options.text("decimals") != "string" && options.text("encoding") != "debezium")
     return {{"decimals", "applies only to `encoding: debezium`"}};
+  if (options.text("encoding") != "debezium" &&
+      (options.flag("null_as_default") || !options.text("source_name").empty()))
+    return {
+        {options.flag("null_as_default") ? "null_as_default" : "source_name", "applies only to `encoding: debezium`"}};
   return database::check_tls_options(options);
 }
 
@@ -53,6 +57,11 @@ const Driver* changes_driver() {
         "text debezium"},
        {"decimals", Kind::choice, "string", "With `encoding: debezium`, this is Debezium's `decimal.handling.mode`.",
         "string double precise"},
+       {"null_as_default", Kind::flag, "false",
+        "With `encoding: debezium`, writes a column's default for a NULL, as JsonConverter does."},
+       {"source_name", Kind::text, "", "With `encoding: debezium`, the `source.name` of each event."},
+       {"by_partition_root", Kind::flag, "true",
+        "A new publication names the changes of a partition after its root table."},
        {"snapshot", Kind::flag, "true", "Starts with a snapshot of the existing rows."},
        {"tombstones", Kind::flag, "true", "Follows each deletion with a tombstone, for compaction."}});
   static const Driver driver{.family = "PostgreSQL",

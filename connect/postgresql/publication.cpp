@@ -2,13 +2,10 @@
 #include "connect/postgresql/publication.hpp"
 
 #include "connect/database/values.hpp"
+#include "connect/postgresql/table_facts.hpp"
 
 namespace braid::connect::postgresql {
 namespace {
-
-/// For a table `c`: the index by which its rows are told apart.
-constexpr const char* kIdentityIndex =
-    "i.indrelid = c.oid AND CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END";
 
 /// The tables `c` of a publication, whose name follows. Not by ::regclass, which the planner would try on all tables.
 constexpr const char* kPublished =
@@ -18,24 +15,6 @@ constexpr const char* kPublished =
 /// These are the tables that FOR ALL TABLES publishes. Those of the system have numbers below 16384.
 constexpr const char* kAllTables =
     "SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384";
-
-std::vector<std::string> key_names(Connection& connection, const std::string& oid) {
-  std::vector<std::string> names;
-  for (const Cells& row :
-       connection.ask({std::string("SELECT attname FROM pg_class c JOIN pg_index i ON ") + kIdentityIndex +
-                       " JOIN pg_attribute ON attrelid = c.oid AND attnum = ANY"
-                       " (i.indkey[0:i.indnkeyatts - 1]) WHERE c.oid = " +
-                       connection.literal(oid)}))
-    names.push_back(row.at(0).value());
-  return names;
-}
-
-void mark(const std::vector<std::string>& keys, Relation& relation) {
-  for (Relation::Attribute& attribute : relation.attributes) {
-    attribute.is_key = false;
-    for (const std::string& key : keys) attribute.is_key = attribute.is_key || key == attribute.name;
-  }
-}
 
 /// Once it is published the server refuses UPDATE and DELETE on a table without one: we would break its users. Its
 /// partitions and heirs are published with it.
@@ -65,11 +44,11 @@ std::optional<Statement> statement_to_publish(Connection& connection, const Opti
   const std::string& name = options.text("publication");
   const bool exists =
       !connection.ask({"SELECT 1 FROM pg_publication WHERE pubname = " + connection.literal(name)}).empty();
+  const char* const how = options.flag("by_partition_root") ? " WITH (publish_via_partition_root = true)" : "";
   if (options.text("tables") == "*") {
     if (exists) return std::nullopt;
     for (const Cells& table : connection.ask({kAllTables})) require_identity(connection, table.at(0).value());
-    return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) +
-                     " FOR ALL TABLES WITH (publish_via_partition_root = true)"};
+    return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) + " FOR ALL TABLES" + how};
   }
   std::string tables;
   for (const std::string& each : database::parts_of(options.text("tables"))) {
@@ -80,11 +59,7 @@ std::optional<Statement> statement_to_publish(Connection& connection, const Opti
   if (exists) return std::nullopt;
   if (tables.empty()) throw Unavailable("there is no publication '" + name + "': create it, or set `tables`");
   return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) + " FOR TABLE " + tables +
-                   " WITH (publish_via_partition_root = true)"};
-}
-
-void mark_keys(Connection& connection, std::uint32_t oid, Relation& relation) {
-  mark(key_names(connection, std::to_string(oid)), relation);
+                   how};
 }
 
 bool read_absent_values(Connection& connection, const Relation& relation, Tuple& row) {
@@ -108,8 +83,8 @@ bool read_absent_values(Connection& connection, const Relation& relation, Tuple&
   return true;
 }
 
-Snapshot::Snapshot(Connection& connection, const std::string& publication, std::uint64_t lsn)
-    : connection_(connection) {
+Snapshot::Snapshot(Connection& connection, const Task& task, std::uint64_t lsn) : connection_(connection), task_(task) {
+  const std::string& publication = task.options.text("publication");
   moment_ = {lsn,
              std::stoll(connection.ask({"SELECT (extract(epoch FROM now()) * 1000)::bigint"}).at(0).at(0).value())};
   // The same columns and rows as in the stream. Lists of columns and filters have come with version 15: by way of JSON
@@ -128,13 +103,13 @@ void Snapshot::read_ahead() {
   if (row_) row_ = connection_.next_row();
   for (; !row_ && !tables_.empty(); tables_.pop_back()) {
     const Cells& table = tables_.back();
-    const std::vector<std::string> keys = key_names(connection_, table.at(0).value());
+    const TableFacts facts(connection_, task_, table.at(0).value());
     connection_.begin_query({table.at(3).value()});
     if (!(row_ = connection_.next_row())) continue;
     relation_ = {table[1].value(), table[2].value()};
     for (auto& [name, type, modifier] : connection_.row_columns())
       relation_.attributes.push_back({std::move(name), type, false, modifier});
-    mark(keys, relation_);
+    facts.apply_to(relation_);
   }
 }
 

@@ -12,9 +12,6 @@ namespace braid::connect::postgresql {
 /// says.
 std::optional<Statement> statement_to_publish(Connection& connection, const Options& options);
 
-/// Marks the columns of a table's primary key, or of the index that stands in for it, and no others.
-void mark_keys(Connection& connection, std::uint32_t oid, Relation& relation);
-
 /// Fills in the values that the row lacks from the table as it is now. If the row has changed since, later events say
 /// so. False if the table has no such row.
 bool read_absent_values(Connection& connection, const Relation& relation, Tuple& row);
@@ -22,7 +19,7 @@ bool read_absent_values(Connection& connection, const Relation& relation, Tuple&
 /// The rows of a publication, as the transaction that the connection is in sees them.
 class Snapshot {
  public:
-  Snapshot(Connection& connection, const std::string& publication, std::uint64_t lsn);
+  Snapshot(Connection& connection, const Task& task, std::uint64_t lsn);
 
   bool has_ended() const { return !row_; }
   void add_next_row(ChangeEvents& events, std::vector<Item>& items);
@@ -31,6 +28,7 @@ class Snapshot {
   void read_ahead();
 
   Connection& connection_;
+  const Task& task_;
   ChangeEvents::Transaction moment_;
   std::vector<Cells> tables_;  ///< that have not been begun, the next at the back
   Relation relation_;

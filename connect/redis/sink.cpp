@@ -130,7 +130,9 @@ class RedisSink final : public Sink {
     // The position stays before refusals at the end, so that a sink that holds there can try them again.
     if (!items_of_commands.empty()) position.pass(items.subspan(written, items_of_commands.back() + 1 - written));
     if (!position_key.empty())
-      connection_.send({"SET", position_key, std::to_string(position.next) + " " + std::to_string(position.newest_ms)});
+      connection_.send(
+          {"SET", position_key,
+           std::to_string(position.next) + " " + std::to_string(position.newest_ms) + " " + task_.topic_id});
     const std::vector<Reply> replies = execute(items_of_commands.size() + !position_key.empty());
     for (std::size_t i = 0; i < items_of_commands.size(); ++i) {
       const std::size_t index = items_of_commands[i];
@@ -150,7 +152,7 @@ class RedisSink final : public Sink {
     connection_.send({"WATCH", key});
     connection_.call({"GET", key});
     const std::vector<std::string> numbers = database::parts_of(connection_.next_reply().text, ' ');
-    if (numbers.empty()) return {};
+    if (numbers.empty() || (numbers.size() > 2 && numbers[2] != task_.topic_id)) return {};
     return {std::stoll(numbers[0]), std::stoll(numbers.at(1))};
   }
 

@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
 #include "connect/rules/plan.hpp"
 
+#include "codecs/mqtt/sparkplug_payload.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "connect/driver/inbox.hpp"
+#include "connect/formats/sparkplug.hpp"
 #include "model/names.hpp"
 #include "model/tenant.hpp"
 #include "rules/json_text.hpp"
@@ -49,6 +51,12 @@ Deed deed_of(const Action& action, rules::Value row, rules::Evaluation& evaluati
   }
   for (const auto& [name, pattern] : action.headers)
     deed.outgoing.headers.emplace_back(name, pattern ? text_of(*pattern) : "");
+  // The names of the metrics go with a Sparkplug payload that is passed on as it is.
+  if (is_typed && deed.outgoing.key && mqtt::SparkplugTopic::parse(*deed.outgoing.key) &&
+      deed.outgoing.value == evaluation.field(rules::Field::payload).text())
+    for (const rules::Member& each : evaluation.field(rules::Field::headers).members())
+      if (each.name == mqtt::kSparkplugHeader)
+        bytes += deed.outgoing.headers.emplace_back(each.name, each.value.text()).second.size();
   bytes += value_types.size() + key_types.size();
   if (!value_types.empty()) deed.outgoing.headers.emplace_back(kValueTypesHeader, std::move(value_types));
   if (!key_types.empty()) deed.outgoing.headers.emplace_back(kKeyTypesHeader, std::move(key_types));
@@ -82,6 +90,13 @@ std::optional<rules::Value> Subject::decoded_payload(rules::Evaluation& evaluati
   const std::string_view payload = evaluation.field(rules::Field::payload).text();
   if (payload.starts_with('{') || payload.starts_with('['))
     if (const rules::Value read = rules::read_json(payload, evaluation); !read.is_missing()) return read;
+  if (const std::string_view name = evaluation.field(rules::Field::topic).text(); mqtt::SparkplugTopic::parse(name)) {
+    std::string notes;
+    for (const rules::Member& each : evaluation.field(rules::Field::headers).members())
+      if (each.name == mqtt::kSparkplugHeader) notes += each.value.text();
+    evaluation.spend(50 * payload.size() + notes.size());
+    if (const auto decoded = formats::decode_sparkplug(name, payload, notes)) return evaluation.from_json(*decoded);
+  }
   const std::string topic = stored_in();
   return topic.empty() ? std::nullopt : circumstances.decode_payload(whole_name(tenant(), topic), evaluation);
 }

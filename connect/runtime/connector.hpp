@@ -4,6 +4,7 @@
 // a transaction is committed, and it starts from that state, as it does after a crash or on another node.
 #pragma once
 
+#include "connect/runtime/dead_letter_count.hpp"
 #include "connect/runtime/health.hpp"
 #include "connect/runtime/running_task.hpp"
 
@@ -89,7 +90,7 @@ class Connector : private Mortal {
   std::string error() const;
   bool is_holding() const;
   Json::Array source_positions() const;
-  std::vector<std::string> missing_topics() const;
+  Json description(const std::vector<Measured>& measured, std::int64_t dead_letters, bool with_details) const;
 
   // connector_changes.cpp
   void apply_plan(const PlanRef& plan, bool must_be_new, const std::string& wanted, const Decide& decide);
@@ -105,6 +106,7 @@ class Connector : private Mortal {
 
   Ground ground_;
   ConnectorHealth health_{ground_, [this] { return is_holding(); }};
+  DeadLetterCount dead_letters_{ground_};
   const std::function<void()> gone_;
   PlanRef plan_;
   std::string mistakes_;  ///< why there is none: its settings are not those of this version

@@ -166,7 +166,10 @@ void Connector::aim_at(std::vector<Aim> given, std::string_view kind, Fill more,
   };
   const Fill fill = [this, aims, kind, more](ext::Transaction& transaction) {
     if (more) more(transaction);
-    for (const Aim& each : *aims) ground_.put_offset(transaction, kind, each.input, each.offset.value_or(-1));
+    for (const Aim& each : *aims) {
+      ground_.put_offset(transaction, kind, each.input, each.offset.value_or(-1));
+      if (kind == Ground::kPosition && !ground_.ends(each.input).empty()) ground_.put_ends(transaction, each.input, {});
+    }
   };
   for_each_step(aims->size(), kAimedAtOnce, step, [=] { *refusal ? decide({}, **refusal) : decide(fill, answer); });
 }
@@ -262,8 +265,8 @@ void Connector::stop_holding(Respond respond) {
 
 void Connector::probe_target(Respond respond) {
   if (!plan_) return respond(problem(409, "failed", "it has not started, or its settings have errors"));
-  probe(ground_.shard, plan_, [respond, name = ground_.name](const std::string& error) {
-    respond(json_answer(Json::Object{{"connectors", Json::Array{Json::Object{{"name", name}, {"error", error}}}}}));
+  probe(ground_.shard, plan_, [respond](const Json& result) {
+    respond(json_answer(Json::Object{{"connectors", Json::Array(1, result)}}));
   });
 }
 

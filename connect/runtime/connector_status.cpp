@@ -41,11 +41,13 @@ void Connector::measure(std::function<void(const std::vector<Measured>&)> done) 
   const auto measure_these = [this, all, step, done](const std::vector<Input>& inputs) {
     for (const Input& each : inputs) all->push_back({each});
     for_each_step(all->size(), kMeasuredAtOnce, step, [this, all, done] {
-      std::int64_t lag = 0, expiring = 0;
+      std::int64_t lag = 0, expiring = 0, gone = 0;
       for (const Measured& each : *all) {
         lag += each.end - each.position;
         expiring += each.expiring;
+        gone += each.input.is_replay ? 0 : each.gone;
       }
+      health_.set_overtaken(gone != 0);
       *ground_.lag = lag;
       *ground_.expiring = expiring;
       done(*all);
@@ -96,75 +98,72 @@ Json::Array Connector::source_positions() const {
   return all;
 }
 
-std::vector<std::string> Connector::missing_topics() const {
-  std::vector<std::string> missing;
-  const auto is_there = [this](const std::string& topic) { return ground_.broker.find_topic(topic).has_value(); };
-  for (const std::string& each : plan_->topics)
-    if (!is_there(each)) missing.push_back("there is no topic " + each);
-  for (const std::string& each : plan_->names)
-    if (std::ranges::none_of(ground_.broker.topics_storing(each), is_there))
-      missing.push_back("no topic stores " + each + ": create a topic named after its first level, or add a route");
-  return missing;
-}
-
 void Connector::describe(bool with_details, std::function<void(Json)> done) {
   // Until its settings are read it would seem to have no positions.
   if (exists() && !plan_ && mistakes_.empty())
     return void(
         ground_.shard.after(kDescribeAgainMs, alive([this, with_details, done] { describe(with_details, done); })));
   measure([this, with_details, done](const std::vector<Measured>& measured) {
-    const Settings given = plan_ ? plan_->given : settings();
-    const Preset* const preset = given.contains("type") ? find_preset(given.at("type")) : nullptr;
-    const bool has_lag = plan_ && is_sink(*preset);
-    Json::Array tasks, positions = plan_ && !has_lag ? source_positions() : Json::Array(), notes;
-    for (const auto& each : tasks_) {
-      const char* const how = !each->error().empty() ? "retrying" : each->has_begun() ? "running" : "starting";
-      tasks.push_back(
-          Json::Object{{"task", std::int64_t{std::ssize(tasks)}}, {"state", how}, {"error", each->error()}});
-    }
-    for (const std::string& each : plan_ ? missing_topics() : std::vector<std::string>()) notes.push_back(each);
-    std::int64_t gone = 0, replaying = 0;
-    for (const Measured& each : measured)
-      each.input.is_replay ? replaying += each.end - each.position : gone += each.gone;
-    if (gone != 0) notes.push_back(std::to_string(gone) + " offsets were deleted that it has not delivered");
-    for (std::string& each : ground_.notes()) notes.emplace_back(std::move(each));
-    Json::Object it{{"name", ground_.name},
-                    {"type", given.contains("type") ? given.at("type") : ""},
-                    {"direction", preset ? direction_of(*preset) : ""},
-                    {"state", state()},
-                    {"error", error()},
-                    {"failing", health_.is_failing()},
-                    {"holding", is_holding()},
-                    {"notes", std::move(notes)},
-                    {"node", ground_.shard.node()},
-                    {"shard", static_cast<std::int64_t>(ground_.shard.index())},
-                    {"lag", has_lag ? Json(ground_.lag->load()) : Json()},
-                    {"messages", ground_.messages->load()},
-                    {"bytes", ground_.bytes->load()},
-                    {"filtered", ground_.filtered->load()},
-                    {"dead_letters", ground_.dead_letters->load()},
-                    {"replaying", replaying},
-                    {"failures", ground_.failures->load()},
-                    {"missed", ground_.missed->load()},
-                    {"gaps", ground_.gaps->load()},
-                    {"ignored_fields", ground_.ignored_values->load()},
-                    {"expiring", has_lag ? Json(ground_.expiring->load()) : Json()},
-                    {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},
-                    {"tasks", std::move(tasks)},
-                    {"settings", settings_json(shown_settings(given))}};
-    if (const auto topics = table_topics())
-      it.emplace_back("table_topics", Json::Array(topics->begin(), topics->end()));
-    if (!with_details) return done(std::move(it));
-    for (const Measured& each : std::span(measured).first(std::min(measured.size(), kMostPositionsShown)))
-      positions.push_back(Json::Object{{"topic", each.input.topic.name},
-                                       {"partition", each.input.partition},
-                                       {"position", each.position},
-                                       {"committed", ground_.offset(Ground::kPosition, each.input).has_value()},
-                                       {"end", each.end},
-                                       {"lag", each.end - each.position}});
-    it.emplace_back("positions", std::move(positions));
-    done(std::move(it));
+    dead_letters_.count(plan_ ? plan_->dead_letters : "", [this, with_details, done, measured](std::int64_t count) {
+      done(description(measured, count, with_details));
+    });
   });
+}
+
+Json Connector::description(const std::vector<Measured>& measured, std::int64_t dead_letters, bool with_details) const {
+  const Settings given = plan_ ? plan_->given : settings();
+  const Preset* const preset = given.contains("type") ? find_preset(given.at("type")) : nullptr;
+  const bool has_lag = plan_ && is_sink(*preset);
+  Json::Array tasks, positions = plan_ && !has_lag ? source_positions() : Json::Array(), notes;
+  for (const auto& each : tasks_) {
+    const char* const how = !each->error().empty() ? "retrying" : each->has_begun() ? "running" : "starting";
+    tasks.push_back(Json::Object{{"task", std::int64_t{std::ssize(tasks)}}, {"state", how}, {"error", each->error()}});
+  }
+  for (const std::string& each : plan_ ? find_missing_topics(*plan_, ground_.broker) : std::vector<std::string>())
+    notes.push_back(each);
+  std::int64_t gone = 0, replaying = 0, lag = 0;
+  for (const Measured& each : measured) lag += each.end - each.position;
+  for (const Measured& each : measured)
+    each.input.is_replay ? replaying += each.end - each.position : gone += each.gone;
+  if (gone != 0) notes.push_back(std::to_string(gone) + " offsets were deleted that it has not delivered");
+  for (std::string& each : ground_.notes()) notes.emplace_back(std::move(each));
+  Json::Object it{{"name", ground_.name},
+                  {"type", given.contains("type") ? given.at("type") : ""},
+                  {"direction", preset ? direction_of(*preset) : ""},
+                  {"state", state()},
+                  {"error", error()},
+                  {"failing", health_.is_failing()},
+                  {"holding", is_holding()},
+                  {"notes", std::move(notes)},
+                  {"node", ground_.shard.node()},
+                  {"shard", static_cast<std::int64_t>(ground_.shard.index())},
+                  {"lag", has_lag ? Json(lag) : Json()},
+                  {"messages", ground_.messages->load()},
+                  {"bytes", ground_.bytes->load()},
+                  {"filtered", ground_.filtered->load()},
+                  {"dead_letters", dead_letters},
+                  {"refused", ground_.dead_letters->load()},
+                  {"replaying", replaying},
+                  {"failures", ground_.failures->load()},
+                  {"missed", ground_.missed->load()},
+                  {"gaps", ground_.gaps->load()},
+                  {"ignored_fields", ground_.ignored_values->load()},
+                  {"overflow_fields", ground_.overflowed_values->load()},
+                  {"expiring", has_lag ? Json(ground_.expiring->load()) : Json()},
+                  {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},
+                  {"tasks", std::move(tasks)},
+                  {"settings", settings_json(shown_settings(given))}};
+  if (const auto topics = table_topics()) it.emplace_back("table_topics", Json::Array(topics->begin(), topics->end()));
+  if (!with_details) return it;
+  for (const Measured& each : std::span(measured).first(std::min(measured.size(), kMostPositionsShown)))
+    positions.push_back(Json::Object{{"topic", each.input.topic.name},
+                                     {"partition", each.input.partition},
+                                     {"position", each.position},
+                                     {"committed", ground_.offset(Ground::kPosition, each.input).has_value()},
+                                     {"end", each.end},
+                                     {"lag", each.end - each.position}});
+  it.emplace_back("positions", std::move(positions));
+  return it;
 }
 
 Json Connector::logs(std::uint64_t after, bool with_details) const {

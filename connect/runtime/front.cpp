@@ -227,8 +227,8 @@ void Front::probe_all(const std::vector<PlanRef>& plans, const Respond& respond)
   ++probing_;
   const auto all = std::make_shared<Json::Array>(plans.size());
   const auto step = [this, plans, all](std::size_t i, const std::function<void()>& next) {
-    probe(host_, plans[i], [all, i, name = plans[i]->name, next](const std::string& error) {
-      (*all)[i] = Json::Object{{"name", name}, {"error", error}};
+    probe(host_, plans[i], [all, i, next](Json result) {
+      (*all)[i] = std::move(result);
       next();
     });
   };

@@ -10,6 +10,13 @@ namespace {
 
 constexpr std::size_t kKeptLines = 100, kLeastBytesOfTask = 1 << 20;
 
+struct FateOfFields {
+  const char *of_one, *of_several;
+};
+constexpr std::pair<Notices::Fields Notices::*, FateOfFields> kFatesOfFields[] = {
+    {&Notices::ignored, {"has no column, and is left out: ", "have no column, and are left out: "}},
+    {&Notices::overflowed, {"fits no column, and is in _overflow: ", "fit no column, and are in _overflow: "}}};
+
 std::string place_of(std::string_view kind, const Input& input) {
   return std::string(kind) + input.topic.name + '/' + std::to_string(input.partition);
 }
@@ -58,6 +65,8 @@ Ground::Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name)
                           {{"connector", name}})),
       ignored_values(broker.counter("ignored_fields", "Fields that were left out because they have no column.",
                                     {{"connector", name}})),
+      overflowed_values(
+          broker.counter("overflow_fields", "Fields that went into a table's overflow column.", {{"connector", name}})),
       expiring(broker.gauge("expiring", "Unread offsets that are in the last fifth of their retention.",
                             {{"connector", name}})) {}
 
@@ -118,8 +127,8 @@ void Ground::put_ends(ext::Transaction& transaction, const Input& input, const s
 }
 
 void Ground::forget() {
-  for (const auto& each :
-       {messages, bytes, filtered, dead_letters, failures, missed, lag, gaps, ignored_values, expiring})
+  for (const auto& each : {messages, bytes, filtered, dead_letters, failures, missed, lag, gaps, ignored_values,
+                           overflowed_values, expiring})
     *each = 0;
   noticed_ = {};
   lines_.clear();
@@ -127,14 +136,16 @@ void Ground::forget() {
 
 void Ground::take_notices(Notices notices) {
   *gaps += std::ssize(notices.gaps);
-  *ignored_values += notices.ignored_values;
+  *ignored_values += notices.ignored.values;
+  *overflowed_values += notices.overflowed.values;
   for (const std::string& each : notices.gaps) say(each, true);
   if (!notices.gaps.empty()) noticed_.gaps = {format_moment(shard.time_ms()) + ": " + notices.gaps.back()};
   for (const std::string& each : notices.warnings)
     if (noticed_.warnings.size() < Notices::kMostKept && noticed_.warnings.insert(each).second) say(each, true);
-  for (const std::string& each : notices.ignored_fields)
-    if (noticed_.ignored_fields.size() < Notices::kMostKept && noticed_.ignored_fields.insert(each).second)
-      say("a field has no column, and is left out: ", true, each);
+  for (const auto& [kind, fate] : kFatesOfFields)
+    for (const std::string& each : (notices.*kind).names)
+      if (auto& known = (noticed_.*kind).names; known.size() < Notices::kMostKept && known.insert(each).second)
+        say(std::string("a field ") + fate.of_one, true, each);
 }
 
 void Ground::forget_warnings() {
@@ -144,9 +155,11 @@ void Ground::forget_warnings() {
 std::vector<std::string> Ground::notes() const {
   std::vector<std::string> all = noticed_.gaps;
   all.insert(all.end(), noticed_.warnings.begin(), noticed_.warnings.end());
-  std::string names;
-  for (const std::string& each : noticed_.ignored_fields) names.append(names.empty() ? "" : ", ").append(each);
-  if (!names.empty()) all.push_back("these fields have no column, and are left out: " + names);
+  for (const auto& [kind, fate] : kFatesOfFields) {
+    std::string names;
+    for (const std::string& each : (noticed_.*kind).names) names.append(names.empty() ? "" : ", ").append(each);
+    if (!names.empty()) all.push_back(std::string("these fields ") + fate.of_several + names);
+  }
   return all;
 }
 

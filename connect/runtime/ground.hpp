@@ -76,7 +76,7 @@ class Ground {
   std::optional<Landmark> landmark(const Input& input, std::int64_t position) const;
   void put_landmark(ext::Transaction& transaction, const Input& input, std::int64_t position,
                     const std::optional<Landmark>& landmark) const;
-  /// Of batches that have been on their way to a target that `replaces`, and may still arrive there.
+  /// Of batches that have been on their way to a target that `repeats_exactly`.
   std::set<std::int64_t> ends(const Input& input) const;
   void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;
   static constexpr std::string_view kSettings = "settings", kWanted = "wanted";
@@ -103,7 +103,7 @@ class Ground {
   const std::deque<Line>& lines() const { return lines_; }
 
   const std::shared_ptr<ext::Metric> messages, bytes, filtered, dead_letters, failures, missed, lag, failing;
-  const std::shared_ptr<ext::Metric> gaps, ignored_values, expiring;
+  const std::shared_ptr<ext::Metric> gaps, ignored_values, overflowed_values, expiring;
   /// Something has happened that bears on `lag` or `failing`.
   std::function<void()> stirred;
   /// A task has reported an error.

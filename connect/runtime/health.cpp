@@ -26,6 +26,13 @@ void ConnectorHealth::set_broken(bool is_broken) {
   if (is_broken) note_error();
 }
 
+void ConnectorHealth::set_overtaken(bool is_overtaken) {
+  if (!is_overtaken) return overtaken_.reset();
+  if (overtaken_) return;
+  overtaken_ = ground_.broker.report_problem("retention has deleted records that the connector " + ground_.name +
+                                             " has not delivered: resume or reset it");
+}
+
 void ConnectorHealth::judge() {
   if (!problem_ && (is_broken_ || is_urgent_() || last_error_us_ - first_error_us_ >= kFailingAfterUs))
     problem_ = ground_.broker.report_problem("the connector " + ground_.name +

@@ -19,6 +19,8 @@ class ConnectorHealth : private Mortal {
   void note_error();
   /// Its settings cannot be used, so it has no tasks.
   void set_broken(bool is_broken);
+  /// Retention has deleted records at its position.
+  void set_overtaken(bool is_overtaken);
   bool is_failing() const { return problem_ != nullptr; }
 
  private:
@@ -29,7 +31,7 @@ class ConnectorHealth : private Mortal {
   const std::function<bool()> is_urgent_;
   bool is_broken_ = false, is_reviewing_ = false;
   std::int64_t first_error_us_ = 0, last_error_us_ = 0;
-  ext::Lease problem_;
+  ext::Lease problem_, overtaken_;
 };
 
 }  // namespace braid::connect

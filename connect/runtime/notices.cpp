@@ -16,16 +16,17 @@ void NoticeBox::add_warning(std::string text) {
   if (notices_.warnings.size() < Notices::kMostKept) notices_.warnings.insert(std::move(text));
 }
 
-void NoticeBox::add_ignored_field(std::string_view name) {
+void NoticeBox::add_field(Notices::Fields Notices::*kind, std::string_view name) {
   constexpr std::size_t kLongestName = 64;
   name = name.substr(0, kLongestName);
   const std::lock_guard lock(mutex_);
-  ++notices_.ignored_values;
-  if (notices_.ignored_fields.size() == Notices::kMostKept || notices_.ignored_fields.contains(name)) return;
+  Notices::Fields& fields = notices_.*kind;
+  ++fields.values;
+  if (fields.names.size() == Notices::kMostKept || fields.names.contains(name)) return;
   std::string shown(name);
   std::ranges::replace_if(
       shown, [](unsigned char c) { return c < ' '; }, ' ');
-  notices_.ignored_fields.insert(std::move(shown));
+  fields.names.insert(std::move(shown));
 }
 
 bool NoticeBox::has_news() const {

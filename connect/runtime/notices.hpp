@@ -17,15 +17,19 @@ struct Notices {
 
   std::vector<std::string> gaps = {};
   std::set<std::string> warnings = {};
-  std::set<std::string, std::less<>> ignored_fields = {};
-  std::int64_t ignored_values = 0;
+  /// The names of some fields, and the number of all their values.
+  struct Fields {
+    std::set<std::string, std::less<>> names = {};
+    std::int64_t values = 0;
+  };
+  Fields ignored = {}, overflowed = {};
 };
 
 class NoticeBox {
  public:
   void add_gap(std::string text);
   void add_warning(std::string text);
-  void add_ignored_field(std::string_view name);
+  void add_field(Notices::Fields Notices::*kind, std::string_view name);
 
   /// Whether a gap or a warning is waiting.
   bool has_news() const;

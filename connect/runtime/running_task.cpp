@@ -21,16 +21,24 @@ Item item_of(const ext::Record& record) {
   return item;
 }
 
-std::optional<Item> revived(const ext::Record& record, std::string_view connector) {
-  Item item = item_of(record);
+std::optional<std::size_t> find_dead_headers(const ext::Record& record, std::string_view connector) {
   // Ours are the last ones: it may have been another's dead letter before.
-  std::size_t first = item.headers.size();
-  while (first > 0 && item.headers[first - 1].first != kFirstDeadHeader) --first;
-  if (first == 0 || item.headers[--first].second != connector) return std::nullopt;
+  std::size_t first = record.headers.size();
+  while (first > 0 && record.headers[first - 1].name != kFirstDeadHeader) --first;
+  return first == 0 || record.headers[first - 1].value != connector ? std::nullopt : std::optional(first - 1);
+}
+
+std::optional<Item> revived(const ext::Record& record, std::string_view connector) {
+  const std::optional<std::size_t> found = find_dead_headers(record, connector);
+  if (!found) return std::nullopt;
+  const std::size_t first = *found;
+  Item item = item_of(record);
   for (const auto& [name, value] : std::span(item.headers).subspan(first)) {
     if (name == "dead-omitted") return std::nullopt;
     if (name == "dead-topic") item.topic = value;
     if (name == "dead-time") item.time_ms = parse_integer(value).value_or(-1);
+    if (name == "dead-partition") item.first_partition = static_cast<std::int32_t>(parse_integer(value).value_or(-1));
+    if (name == "dead-offset") item.first_offset = parse_integer(value).value_or(-1);
   }
   item.headers.resize(first);
   item.partition += kReplayPartition;
@@ -163,7 +171,7 @@ void RunningTask::append_dead_letter(ext::Transaction& transaction, const DeadLe
   const bool fits = is_kept_whole(item, letter.reason);
   ext::Record record = fits ? record_of(item, plan_->dead_letters) : ext::Record{plan_->dead_letters, "", {}};
   record.time_ms = -1;  // or retention might take it at once
-  const std::string partition = std::to_string(item.partition), offset = std::to_string(item.offset),
+  const std::string partition = std::to_string(item.own_partition()), offset = std::to_string(item.own_offset()),
                     time = std::to_string(item.time_ms);
   record.headers.insert(record.headers.end(),
                         {{kFirstDeadHeader, plan_->name},

@@ -17,6 +17,8 @@ struct DeadLetter {
 /// That of replayed dead letters, whose offsets are those of their own topic: so no target takes one for a message that
 /// it has had.
 inline constexpr std::int32_t kReplayPartition = 1'000'000;
+/// The index of the first header that the connector has added, if the record is one of its dead letters.
+std::optional<std::size_t> find_dead_headers(const ext::Record& record, std::string_view connector);
 
 Item item_of(const ext::Record& record);
 /// What a dead letter was. Nothing when it is another connector's, or was too large to be kept.

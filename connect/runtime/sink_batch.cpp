@@ -5,6 +5,7 @@
 
 #include "codecs/mqtt/topic.hpp"
 #include "connect/driver/inbox.hpp"
+#include "connect/formats/sparkplug.hpp"
 
 namespace braid::connect {
 namespace {
@@ -63,7 +64,8 @@ Taken take_record(SinkBatch& batch, const Worker& worker, const ext::Record& rec
   std::optional<Item> item = item_for(batch, *worker.plan, record);
   try {
     if (item) take_type_headers(*item, *worker.plan);
-    if (item && batch.decoded)
+    const bool is_sparkplug = item && batch.decodes_sparkplug && formats::decode_sparkplug_item(*item);
+    if (item && batch.decoded && !is_sparkplug)
       take_decoded(*item, (*batch.decoded)[2 * batch.taken], (*batch.decoded)[2 * batch.taken + 1]);
     if (!item || !worker.shape(*item)) return batch.skipped.push_back(record.offset), Taken::skipped;
   } catch (const Refused& refusal) {

@@ -21,6 +21,7 @@ struct SinkBatch {
   /// Copies of the batch share it.
   std::shared_ptr<std::vector<ext::TypedDecoded>> decoded = {};
   std::size_t decoded_bytes = 0;
+  bool decodes_sparkplug = false;
 
   /// How many refusals in a row make the sink hold (0: none), and how many directly precede this batch.
   std::size_t refusal_limit = 0, refusals_before = 0;

@@ -4,8 +4,8 @@
 // before them is written. A lane's next batch waits until the position behind the last is committed, so that after a
 // crash a batch begins where it began before; meanwhile other lanes have the thread.
 //
-// Where a batch replaces one that began there, the shorter batch of a former leader would take records away if it
-// arrived late. So there its end is committed before it is written, and is an end for whoever comes after.
+// A target of files knows a repeated batch only by its content. So there a batch's end is committed before it is
+// written, and whoever comes after cuts the same batch.
 //
 // A topic that is not synced may lose its end, and give those offsets to other records. So a lane first fetches the
 // landmark of its position.
@@ -29,6 +29,8 @@ constexpr std::size_t kLeastFetchBytes = 16 << 10, kMostFetchBytes = 1 << 20, kM
 constexpr std::size_t kFetchesAtOnce = 200, kLettersAtOnce = 1000, kLetterBytesAtOnce = 1 << 20;
 constexpr std::size_t kMostBatchesInTransaction = 512;
 constexpr std::int64_t kDecodeUs = 2000;
+/// The records of a repeated batch may be gone, as when the log has lost its end.
+constexpr std::int64_t kAwaitRepeatUs = 10'000'000;
 
 std::size_t payload_bytes(const ext::Record& record) {
   return record.key.size() + record.value.size();
@@ -252,11 +254,13 @@ class SinkTask final : public RunningTask {
     for (auto each = filled_.begin(); each != filled_.end(); ++each) {
       const Lane& lane = **each;
       if (lane.is_busy) continue;
-      const std::int64_t left_us = lane.parts.front().came_us + most_wait_us_ - now_us;
+      const bool is_repeat = !lane.ends.empty();
+      const std::int64_t wait_us = !is_repeat ? most_wait_us_ : lane.read_to < *lane.ends.begin() ? kAwaitRepeatUs : 0;
+      const std::int64_t left_us = lane.parts.front().came_us + wait_us - now_us;
       if (has_whole_batch(lane) || left_us <= 0 || lane.count == 0 || lane.read_to >= lane.input.until)
         return announce(cut_batch(each));
       advance_in(left_us);
-      if (largest == filled_.end() || lane.bytes > (*largest)->bytes) largest = each;
+      if (!is_repeat && (largest == filled_.end() || lane.bytes > (*largest)->bytes)) largest = each;
     }
     // Without room it would never become whole.
     if (largest != filled_.end() && held_bytes() >= room_bytes() && !is_committing_) announce(cut_batch(largest));
@@ -270,6 +274,7 @@ class SinkTask final : public RunningTask {
     const std::span<const ext::Record> next_records = lane->parts.front().records;
     const bool is_waived = (next_records.empty() ? lane->read_to : next_records.front().offset) < lane->waived_until;
     batch->refusal_limit = lane->input.is_replay || is_waived ? 0 : refusal_limit_;
+    batch->decodes_sparkplug = decodes_ || (plan_->options.has("auto_create") && plan_->options.flag("auto_create"));
     batch->refusals_before = std::max(lane->refusals, refusals_);
     std::size_t count = 0;
     const auto takes = [&](const ext::Record& next) {
@@ -304,7 +309,7 @@ class SinkTask final : public RunningTask {
   }
 
   void announce(const Job& job) {
-    if (!plan_->preset->driver->replaces) return decode_from(job, 0, 0);
+    if (!plan_->preset->driver->repeats_exactly) return decode_from(job, 0, 0);
     is_writing_ = true;
     const auto put = [this, job](ext::Transaction& transaction) {
       std::set<std::int64_t> ends = job.lane->ends;

@@ -37,7 +37,8 @@ Worker::Worker(PlanRef its_plan, std::size_t index, Turn turn)
       writes_times_as_text_(plan->options.has("time_format") && plan->options.text("time_format") == "text") {
   task.report_gap = [this](std::string why) { notices.add_gap(harmless(std::move(why))); };
   task.warn = [this](std::string text) { notices.add_warning(harmless(std::move(text))); };
-  task.report_ignored_field = [this](std::string_view name) { notices.add_ignored_field(name); };
+  task.report_ignored_field = [this](std::string_view name) { notices.add_field(&Notices::ignored, name); };
+  task.report_overflow = [this](std::string_view name) { notices.add_field(&Notices::overflowed, name); };
   task.held_up = [this](std::string why) { exchange_hold_up(harmless(std::move(why))); };
 }
 
@@ -128,6 +129,7 @@ bool Worker::shape(Item& item) const {
       item.value = plan->transform->text(view, &types);
       item.value_types = std::move(types);
       item.row_type.reset();
+      item.is_sparkplug = false;
     }
   }
   // A transform may have made something else than JSON.
@@ -138,11 +140,33 @@ bool Worker::shape(Item& item) const {
   return true;
 }
 
-void probe(ext::Host& host, const PlanRef& plan, std::function<void(std::string)> done) {
+void Worker::probe() const {
+  if (sink) sink->probe();
+  if (source) source->probe();
+}
+
+std::vector<std::string> find_missing_topics(const Plan& plan, ext::Broker& broker) {
+  std::vector<std::string> missing;
+  const auto is_there = [&broker](const std::string& topic) { return broker.find_topic(topic).has_value(); };
+  for (const std::string& each : plan.topics)
+    if (!is_there(each)) missing.push_back("there is no topic " + each);
+  for (const std::string& each : plan.names)
+    if (std::ranges::none_of(broker.topics_storing(each), is_there))
+      missing.push_back("no topic stores " + each + ": create a topic named after its first level, or add a route");
+  return missing;
+}
+
+void probe(ext::Host& host, const PlanRef& plan, std::function<void(Json)> done) {
   const auto thread = host.broker().start_thread();
   const auto worker = Worker::start(*thread, plan, 0, {});
   const auto error = std::make_shared<std::string>();
-  thread->run([worker, error] { *error = worker->attempt({}, [] {}); }, [thread, error, done] { done(*error); });
+  const auto finish = [&host, worker, thread, error, done] {
+    Json::Array notes;
+    for (const std::string& each : find_missing_topics(*worker->plan, host.broker())) notes.emplace_back(each);
+    for (const std::string& each : worker->notices.take().warnings) notes.emplace_back(each);
+    done(Json::Object{{"name", worker->plan->name}, {"error", *error}, {"notes", std::move(notes)}});
+  };
+  thread->run([worker, error] { *error = worker->attempt({}, [&] { worker->probe(); }); }, finish);
 }
 
 }  // namespace braid::connect

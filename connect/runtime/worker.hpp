@@ -32,6 +32,8 @@ class Worker {
   std::string harmless(std::string text) const;
   /// What would keep the driver from opening on this node, as far as that shows without connecting. Empty: nothing.
   std::string check_node();
+  /// Lets the open driver check what it would otherwise notice only with a message.
+  void probe() const;
   /// Applies `filter`, `transform` and `time_format`. False: it is passed over. Throws Refused.
   bool shape(Item& item) const;
   /// For the loop: what `held_up` was told within the attempt that is under way, if that is news.
@@ -58,7 +60,10 @@ class Worker {
   std::string hold_up_;  ///< under it
 };
 
-/// Opens a driver and no more. `done` gets what is wrong, or an empty text.
-void probe(ext::Host& host, const PlanRef& plan, std::function<void(std::string)> done);
+/// Opens a driver and no more. `done` gets the `name`, the `error` or an empty text, and `notes` on what is missing.
+void probe(ext::Host& host, const PlanRef& plan, std::function<void(Json)> done);
+
+/// Returns a sentence for each topic that a sink is to read and that does not exist.
+std::vector<std::string> find_missing_topics(const Plan& plan, ext::Broker& broker);
 
 }  // namespace braid::connect

@@ -8,32 +8,46 @@
 namespace braid::connect::s3 {
 namespace {
 
+bool is_denial(const objects::StoreError& error) {
+  return error.text.ends_with("(AccessDenied)") || error.text.ends_with("(AuthorizationPermissionMismatch)");
+}
+
+std::unique_ptr<objects::CommitStore> open_commit_store(const Task& task) {
+  StoreSetting setting = http::store_setting(task.options);
+  setting.url.erase(setting.url.find_last_not_of('/') + 1);
+  const auto open = setting.kind == StoreKind::webhdfs ? objects::open_webhdfs : objects::open_bucket;
+  return open(setting, http::patience_of(task), http::store_extras(task.options));
+}
+
 class ObjectSink final : public Sink {
  public:
-  explicit ObjectSink(const Task& task)
-      : layout_(task),
-        store_(objects::open_store(http::store_setting(task.options), http::patience_of(task),
-                                   http::store_extras(task.options))) {
+  explicit ObjectSink(const Task& task) : layout_(task), store_(open_commit_store(task)) {
     const auto listed = store_->list(".probe/");
-    if (listed) return;
     // Who may only write is known all the same.
-    for (const char* code : {"(AccessDenied)", "(AuthorizationPermissionMismatch)"})
-      if (listed.error().text.ends_with(code)) return;
-    throw Unavailable(listed.error().text);
+    if (!listed && !is_denial(listed.error())) throw Unavailable(listed.error().text);
   }
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
-    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected)) {
-      const auto put = store_->put(whole.folder + whole.name, {&whole.content, 1});
-      if (!put) throw Unavailable(put.error().text);
-    }
+    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected)) store(whole);
     return rejected;
   }
 
  private:
+  void store(const formats::Layout::Whole& whole) const {
+    const auto is_new = store_->put_new(whole.folder + whole.name, {&whole.content, 1});
+    if (!is_new) throw Unavailable(is_new.error().text);
+    if (*is_new) return;
+    // What may not be read counts as another content.
+    const auto there = store_->read(whole.folder + whole.name);
+    if (!there && !is_denial(there.error())) throw Unavailable(there.error().text);
+    if (there && there->view() == whole.content.view()) return;
+    if (const auto put = store_->put(whole.folder + whole.second_name(), {&whole.content, 1}); !put)
+      throw Unavailable(put.error().text);
+  }
+
   const formats::Layout layout_;
-  const std::unique_ptr<objects::Store> store_;
+  const std::unique_ptr<objects::CommitStore> store_;
 };
 
 Complaint check(const Options& options) {
@@ -59,7 +73,7 @@ const Driver& driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<ObjectSink>(task); },
       .check = check,
-      .replaces = true,
+      .repeats_exactly = true,
       .skips_tombstones = true};
   return driver;
 }

@@ -20,6 +20,9 @@ inline constexpr Option kRoundOption{
     "round", Option::Kind::flag, "false",
     "Rounds a fraction that has more digits than its column. If false, the message becomes a dead letter."};
 
+inline constexpr Option kWholeNumbersOption{"whole_numbers", Option::Kind::choice, "double",
+                                            "The type that is inferred for a whole number.", "double long"};
+
 class Conversion {
  public:
   Conversion() = default;

@@ -66,7 +66,8 @@ std::optional<Decimal> number_of(const Json& value) {
 }
 
 std::optional<Decimal> number_or_numeral_of(const Json& value) {
-  return value.get<std::string>() ? Decimal::parse(*value.get<std::string>()) : number_of(value);
+  const auto* text = value.get<std::string>();
+  return !text ? number_of(value) : is_json_number(*text) ? Decimal::parse(*text) : std::nullopt;
 }
 
 std::optional<double> not_finite_of(const Json& value) {

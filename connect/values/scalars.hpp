@@ -27,7 +27,7 @@ inline bool is_number(const Json& value) {
 }
 /// Nothing unless it is a number. A computed one has its shortest digits.
 std::optional<Decimal> number_of(const Json& value);
-/// The same, also for a string that holds a number.
+/// The same, also for a string that holds a number as JSON writes it. "007" holds none.
 std::optional<Decimal> number_or_numeral_of(const Json& value);
 /// Nothing unless its logical type is `not_finite`.
 std::optional<double> not_finite_of(const Json& value);

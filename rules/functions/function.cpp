@@ -7,9 +7,9 @@ namespace braid::rules {
 
 namespace {
 
-constexpr std::span<const Function> (*kTables[])() = {number_functions,     text_functions, regex_functions,
-                                                      collection_functions, byte_functions, time_functions,
-                                                      message_functions};
+constexpr std::span<const Function> (*kTables[])() = {number_functions,     text_functions,         regex_functions,
+                                                      collection_functions, byte_functions,         time_functions,
+                                                      message_functions,    kafka_connect_functions};
 
 }  // namespace
 

@@ -60,6 +60,7 @@ std::span<const Function> collection_functions();
 std::span<const Function> byte_functions();
 std::span<const Function> time_functions();
 std::span<const Function> message_functions();
+std::span<const Function> kafka_connect_functions();
 
 /// Adds what it costs to `steps`. Throws a Problem with that place, also when those are too many for a loop.
 std::shared_ptr<const re2::RE2> compile_regex(std::string_view pattern, std::uint64_t& steps, Place place = {});

@@ -380,12 +380,17 @@ foreach(part
     rules
     kafka mqtt amqp nats
     postgresql postgresql_changes mysql redis mongodb
-    migration
+    migration like_java exact_targets recreation
   )
   braid_python_suite("connect ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: python connect ${part}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
 endforeach()
+add_test(NAME "clients: Kafka Connect packages" COMMAND ${python} -B
+  ${CMAKE_CURRENT_SOURCE_DIR}/connect_reference/prepare.py connect_reference --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: Kafka Connect packages"
+  PROPERTIES FIXTURES_SETUP clients_connect_reference LABELS clients TIMEOUT 1800)
+set_property(TEST "clients: python connect like_java" APPEND PROPERTY FIXTURES_REQUIRED clients_connect_reference)
 braid_python_suite("cloud credentials" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES cloud_credentials_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 set_property(TEST "clients: python connect amqp" APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
@@ -427,6 +432,9 @@ function(braid_iceberg_suite name)
 endfunction()
 braid_iceberg_suite("iceberg" connect_iceberg_test)
 braid_iceberg_suite("iceberg columns" connect_iceberg_columns_test)
+braid_iceberg_suite("iceberg upkeep" connect_iceberg_upkeep_test)
+braid_iceberg_suite("iceberg catalogs" connect_iceberg_catalogs_test)
+braid_iceberg_suite("connect sparkplug" connect_sparkplug_test)
 braid_iceberg_suite("iceberg readers" connect_iceberg_readers_test.Directory connect_iceberg_readers_test.S3
   connect_iceberg_readers_test.OtherCatalog)
 braid_iceberg_suite("iceberg other stores" connect_iceberg_readers_test.OtherStores)

@@ -54,7 +54,8 @@ class Line:
         if self.is_proxy:
             head = near.recv(4096).decode().split("\r\n")
             self.requests.append(head[0])
-            if self.login and f"Proxy-Authorization: Basic {base64.b64encode(self.login.encode()).decode()}" not in head:
+            login = self.login and base64.b64encode(self.login.encode()).decode()
+            if login and f"Proxy-Authorization: Basic {login}" not in head:
                 near.sendall(b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
                 raise ConnectionError
             near.sendall(b"HTTP/1.1 200 Connection established\r\n\r\n")

@@ -39,7 +39,7 @@ void try_payload(std::string_view payload) try {
   if (!row) return;
   formats::InferredColumns inferred;
   inferred.add(*row);
-  formats::ParquetWriter writer{formats::RowConverter(inferred.columns())};
+  formats::ParquetRows writer{formats::RowConverter(inferred.columns())};
   writer.add(*row);
   require(writer.finish(Compression::snappy).view().ends_with("PAR1"));
 } catch (const Refused&) {

@@ -72,23 +72,26 @@ void try_rows(std::string_view input) {
   auto schema = std::make_shared<const Schema>(columns, 0);
   const RowMaker maker(Options({}), "");
   const Inference inference;
-  RowShredder shredder({}, {});
+  RowShredder shredder({}, inference, false);
   RowGroup group;
   group.conform_to(*schema);
   for (const std::string_view line : lines) try {
-      const Row row = maker.row_of({"t", std::string(line), std::string(line)});
-      if (!shredder.shred(*schema, row, inference)) {
+      const Row row = maker.rows_of({"t", std::string(line), std::string(line)}, values::ValueColumn::text).at(0);
+      shredder.shred(*schema, row);
+      if (shredder.wants_fields()) {
         columns = schema->root();
-        inference.add_fields(columns, row.value);
-        const auto next = std::make_shared<const Schema>(columns, schema->last_id());
-        if (!shredder.shred(*next, row, inference) || !group.can_widen_to(*next)) continue;
-        schema = next;
+        std::size_t room = kMostColumns - std::min(schema->leaves().size(), kMostColumns);
+        inference.add_fields(columns, row.value, room);
+        schema = std::make_shared<const Schema>(columns, schema->last_id());
         group.conform_to(*schema);
+        shredder.shred(*schema, row);
       }
       shredder.append_to(group);
     } catch (const Refused&) {
     }
   require(Schema(parse_stored_type(schema->json(0)), schema->last_id()).json(0) == schema->json(0));
+  const std::vector<RowGroup> same = group.split(*schema, std::vector<std::size_t>(group.rows), 1);
+  require(same.at(0).bytes() == group.bytes());
   if (group.rows > 0) try_files(*schema, group, input);
 }
 

@@ -20,9 +20,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     config[std::string(line.substr(0, line.find('=')))] = line.substr(line.find('=') + 1, 1000);
   }
   for (const auto& [name, value] : config)
-    for (const std::uint32_t type : {17, 1082, 1083, 1114, 1184, 1186, 1231, 1266, 1700})
-      if (!braid::parse_json(postgresql::debezium_json(value, type, static_cast<std::int32_t>(name.size()) - 2,
-                                                       postgresql::ValueEncoding::debezium_precise)) &&
+    for (const std::uint32_t type : {17, 600, 701, 790, 1082, 1083, 1114, 1184, 1186, 1266, 1560, 1700})
+      if (!braid::parse_json(postgresql::debezium_json(
+              value, {type, static_cast<std::int32_t>(name.size()) - 2, value.starts_with('{')})) &&
           std::ranges::all_of(value, [](char each) { return each > 0; }))
         std::abort();
 

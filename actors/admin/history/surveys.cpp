@@ -138,7 +138,7 @@ void survey_connectors(Progress& it) {
         const std::int64_t* value = member ? member->get<std::int64_t>() : nullptr;
         return value && *value > 0 ? static_cast<std::uint64_t>(*value) : 0;
       };
-      it.ranking->offer({connector.text("name"), ""}, 0, {count("messages"), count("dead_letters"), count("lag")});
+      it.ranking->offer({connector.text("name"), ""}, 0, {count("messages"), count("refused"), count("lag")});
       it.result.effort += kEffortPerGroup;
     }
     it.done(it.result);

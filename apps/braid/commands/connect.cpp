@@ -103,6 +103,8 @@ void connect_probe(Call& call) {
   Json::Array all;
   for (const Json& each : answer.items("connectors")) {
     if (!each.text("error").empty()) call.exit_code = exit_code::error;
+    for (const Json& note : each.items("notes"))
+      print_table(call.err, {{"warning: " + each.text("name") + ": " + text_of(note)}});
     all.push_back(Json::Object{{"name", each.text("name")},
                                {"result", each.text("error").empty() ? "reached" : "failed"},
                                {"error", each.text("error")}});
@@ -128,7 +130,7 @@ void connect_describe(Call& call) {
   call.show(it, [&] {
     print_members(call.out, it,
                   {"name", "type", "direction", "state", "error", "notes", "node", "lag", "messages", "filtered",
-                   "dead_letters", "failures", "missed", "gaps", "ignored_fields"});
+                   "dead_letters", "failures", "missed", "gaps", "ignored_fields", "overflow_fields"});
     Json::Array settings;
     for (const auto& [name, value] : connect::settings_from(member_of(it, "settings")).value_or(connect::Settings()))
       settings.push_back(Json::Object{{"option", name}, {"value", value}});

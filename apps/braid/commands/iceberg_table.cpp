@@ -150,12 +150,12 @@ void table_describe(Call& call) {
                   {"updated", format_moment(number_of(metadata, "last-updated-ms"))},
                   {"columns", columns},
                   {"readers", examples}};
-  for (const char* field : {"state", "lag", "dead_letters", "error"})
+  for (const char* field : {"state", "lag", "dead_letters", "overflow_fields", "error"})
     it.emplace_back(field, member_of(connector, field));
   call.show(it, [&] {
     print_members(call.out, it,
                   {"name", "topics", "location", "partition", "rows", "files", "bytes", "snapshots", "updated", "state",
-                   "lag", "dead_letters", "error"});
+                   "lag", "dead_letters", "overflow_fields", "error"});
     print_section(call.out, columns, {"column", "type"});
     print_reader_examples(call, examples);
   });

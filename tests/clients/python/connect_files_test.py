@@ -138,7 +138,7 @@ class Sinks(FilesCase):
                              [(each["n"], each["t"], each["ok"], each["text"], f'{{"a":[{n}]}}', 1935403200500 if n else 1700000001500, None) for n, each in enumerate(rows)])
         self.assertEqual([why for _, why in self.dead_letters(name, 2)], ["it is a list, not a JSON object", "'n' is a number that is no long"])
         self.assertEqual(query(f"SELECT stats_min_value, stats_max_value, stats_null_count, compression FROM parquet_metadata('{self.out}/zstd/*') WHERE column_id IN (0, 2)"),
-                         [("-5", "13", 0, "ZSTD"), (None, None, 5, "ZSTD")])
+                         [("-5", "13", 0, "ZSTD"), ("false", "true", 5, "ZSTD")])
         self.run_example("parquet-file", path="found")
         types_found = {each[0]: each[1] for each in query(f"DESCRIBE FROM '{self.out}/found/*.parquet'")}
         self.assertEqual([types_found[each] for each in ("t", "ok", "text", "deep", "mixed", "c17")], ["DOUBLE", "BOOLEAN", "VARCHAR", "JSON", "VARCHAR", "BIGINT"])
@@ -235,9 +235,10 @@ asyncio.run(serve())"""
         self.assertEqual(probe(password=None, key=str(self.root / "key")), "")
         self.assert_gives_up_on_a_frozen_server("sftp", "sftp")
         (self.out / 'a "b"').mkdir()
-        (self.out / 'a "b"' / f"sensors+0+{0:019}.csv").write_text("id,n,t\nleft by an earlier try,0,0\n")
+        (self.out / 'a "b"' / f"sensors+0+{0:019}.csv").write_text("id,n,t\nof an earlier topic,-1,0\n")
         name = self.run_example("sftp", **settings, **{"batch.time": "200ms"})
-        self.kill_the_target(name, "sensors", server, lambda: [n for n, in query(f"SELECT n FROM '{self.out}/*/*.csv'")], once=True)
+        self.kill_the_target(name, "sensors", server, lambda: [n for n, in query(f"SELECT n FROM '{self.out}/*/*.csv' WHERE n >= 0")], once=True)
+        self.assertEqual(query(f"SELECT count(*) FROM '{self.out}/*/*.csv' WHERE n < 0"), [(1,)])
 
 
 class Walls(FilesCase):

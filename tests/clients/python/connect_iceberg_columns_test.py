@@ -34,11 +34,11 @@ class Columns(IcebergCase):
         self.produce("sensors", [json.dumps(value), '{"N": 2, "place": {}}'])
         self.create_table()
         self.assertEqual(self.types(), {
-            "n": "long", "t": "double", "ok": "boolean", "at": "timestamp", "day": "string", "huge": "decimal(38, 0)",
-            "place": "struct<x long, tags list<string>>", "grid": "list<list<double>>", "a_b": "long"})
+            "n": "double", "t": "double", "ok": "boolean", "at": "timestamp", "day": "string", "huge": "double",
+            "place": "struct<x double, tags list<string>>", "grid": "list<list<double>>", "a_b": "double"})
         first, second = self.by_all()
         self.assertEqual(values_of(first), {
-            "n": 1, "t": -0.5, "ok": True, "at": plain(NOON), "day": "2026-05-01", "huge": f"decimal {10**25}",
+            "n": 1, "t": -0.5, "ok": True, "at": plain(NOON), "day": "2026-05-01", "huge": 1e25,
             "place": value["place"], "grid": value["grid"], "a_b": 1})
         self.assertEqual((first["_offset"], first["_offset_"]), (0, 9))
         self.assertEqual(values_of(second), {"n": 2, "place": {"x": None, "tags": None}})
@@ -99,25 +99,59 @@ class Columns(IcebergCase):
         self.assertEqual(self.types("braid.rooms"), {"t": "double", "day": "date", "labels": "map<string, string>"})
         self.assertEqual(values_of(self.by_all("braid.rooms")[0]), {"t": 21.0, "labels": {"a": "b"}})
 
-    def test_a_message_that_does_not_fit_is_a_dead_letter_and_adds_no_column(self):
+    def test_what_fits_no_column_is_in_the_overflow_exactly(self):
         self.create_table()
-        self.append([{"n": 1, "t": 21}])
-        wide = {f"c{i}": i for i in range(991)}
-        self.append(["not JSON", {"n": "two", "new": 1}, {"n": 3, "t": 21.5}, {"n": 4, "N": 5}, wide, None, {"n": 6}])
-        reasons = [reason for _, reason in self.dead_letters("sensors", 5)]
-        for reason, words in zip(reasons, ("not JSON", "'n' is a text", "declare it as a double", "two of its fields",
-                                           "over 1000 columns"), strict=True):
-            self.assertIn(words, reason)
+        self.append([{"t": 21, "at": {"x": 1}, "list": [1]}])
+        misfits = [{"t": "two"}, {"t": 2**53 + 1}, {"at": {"x": [True]}}, {"list": [2, "a"]}, {"": 1}, {"at": 5}]
+        status = self.append([*misfits, {"T": 1, "t": 21.5}, '{"t": 0.12345678901234567890123}', None])
+        self.assertEqual((status["overflow_fields"], status["dead_letters"]), (8, 0))
+        rows = self.by_all()
+        self.assertEqual([json.loads(row["_overflow"]) for row in rows[1:-1]], [*misfits, {"T": 1}])
+        self.assertEqual(rows[-1]["_overflow"], '{"t":0.12345678901234567890123}')
+        self.assertEqual([row["t"] for row in rows], [21, *6 * [None], 21.5, None])
+
+    def test_a_full_table_takes_every_message(self):
+        self.create_table()
+        self.append([{f"c{i}": i for i in range(1100)}, {"c0": 1, "late": {"a": 2}}])
+        first, second = self.by_pyiceberg()
+        self.assertEqual(values_of(first) | json.loads(first["_overflow"]), {f"c{i}": i for i in range(1100)})
+        self.assertEqual((values_of(second), second["_overflow"]), ({"c0": 1}, '{"late":{"a":2}}'))
+
+    def test_plain_text_bare_values_and_bytes_have_columns(self):
+        self.create_table()
+        self.append(["21.5", "ON", b"\xff\1", '{"cut": ', "", "22"])
+        self.assertEqual([values_of(row) for row in self.by_all()], [
+            {"value": 21.5}, {"value_text": "ON"}, {"value_bytes": "0xff01"}, {"value_text": '{"cut": '},
+            {"value_text": ""}, {"value": 22}])
+
+    def test_a_long_becomes_a_double_in_all_files_unless_that_would_change_a_value(self):
+        self.create_table(whole_numbers="long")
+        for day in range(3):
+            self.append([{"t": day, "id": 2**60 + day, "deep": [{"x": day}]}], timestamp=(1 + day) * 86_400_000)
+        snapshot = self.load().current_snapshot().snapshot_id
+        self.append([{"t": 3, "deep": [{"x": 3}]}, {"t": 3.5, "id": 0.5, "deep": [{"x": 0.5}]}])
+        self.assertEqual(self.types(), {"t": "double", "id": "long", "deep": "list<struct<x double>>"})
+        rows = self.by_all()
+        self.assertEqual([row["t"] for row in rows], [0, 1, 2, 3, 3.5])
+        self.assertEqual([row["deep"][0]["x"] for row in rows], [0, 1, 2, 3, 0.5])
+        self.assertEqual((rows[2]["id"], rows[4]["_overflow"]), (2**60 + 2, '{"id":0.5}'))
+        self.assertEqual([row["t"] for row in self.by_java(snapshot=snapshot)], [0, 1, 2])
+
+    def test_a_misfit_of_a_declared_column_is_a_dead_letter_and_adds_no_column(self):
+        self.create_table(columns="n long, t long")
+        self.append([{"n": 1, "t": 21}, {"n": "two", "new": 1}, {"n": 3, "t": 21.5}, {"n": 6}])
+        self.assertEqual([reason[:15] for _, reason in self.dead_letters("sensors", 2)],
+                         ["'n' is a text t", "'t' is a number"])
         self.assertEqual((self.types(), self.numbers()), ({"n": "long", "t": "long"}, [1, 6]))
 
-        self.create_table(columns="t double")
+        self.create_table(columns="n long, t double")
         self.braid("connect", "replay", "sensors")
-        self.wait_for("sensors", lambda it: it["messages"] == 3)
-        self.assertEqual([values_of(row) for row in self.by_all()],
-                         [{"n": 1, "t_long": 21}, {"n": 6}, {"n": 3, "t": 21.5}])
+        self.wait_for("sensors", lambda it: it["messages"] == 3 and it["dead_letters"] == 1)
+        self.assertEqual([(row["_offset"], values_of(row)) for row in self.by_all()],
+                         [(0, {"n": 1, "t_long": 21}), (2, {"n": 3, "t": 21.5}), (3, {"n": 6})])
 
     def test_it_holds_before_a_run_of_misfits_and_loses_none_of_them(self):
-        self.create_table(hold_after=3)
+        self.create_table(hold_after=3, columns="n long")
         self.append([{"n": 0}])
         self.produce("sensors", [json.dumps({"n": n}) for n in (1, 2.5, 3.5, 4.5, 5)])
         self.wait_for("sensors", lambda it: it["holding"])

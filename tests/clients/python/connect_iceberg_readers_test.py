@@ -183,7 +183,7 @@ class OtherCatalog(IcebergCase):
 
         table = self.load("plant.readings")
         theirs = table.scan("n = 0").to_arrow()
-        table.append(theirs.set_column(theirs.schema.get_field_index("n"), "n", [[-1]]))
+        table.append(theirs.set_column(theirs.schema.get_field_index("n"), "n", [[-1.0]]))
         self.load("plant.readings").update_schema().add_column("theirs", table.schema().find_type("n")).commit()
         self.append([{"n": 10, "theirs": 5}])
         self.broker.restart(by_force=True)

@@ -52,11 +52,11 @@ class ExactlyOnce(IcebergCase):
     def test_a_commit_that_the_broker_has_forgotten_is_not_repeated_but_its_misfits_are(self):
         self.begin()
         self.produce("sensors", [json.dumps({"n": n}) for n in (0, "misfit", 2)])
-        self.create_table()
+        self.create_table(columns="n long")
         self.braid("table", "delete", "sensors")
         self.assertRaises(NoSuchTableError, self.load)
         self.produce("sensors", [json.dumps({"n": 3})])
-        self.create_table()
+        self.create_table(columns="n long")
         self.assertEqual(self.numbers(), [0, 2, 3])
         self.assertEqual([value for value, _ in self.dead_letters("sensors", 2)], [b'{"n": "misfit"}'] * 2)
 

@@ -39,10 +39,11 @@ def transforms(*steps):
 
 
 def with_schema(payload):
-    return json.dumps({"schema": {"type": "struct", "fields": []}, "payload": payload})
+    fields = [{"field": name, "type": "int32"} for name in payload]
+    return json.dumps({"schema": {"type": "struct", "fields": fields}, "payload": payload})
 
 
-class Migration(DatabaseCase):
+class MigrationCase(DatabaseCase):
     TYPE, make_server = "postgresql", Postgres
 
     def setUp(self):
@@ -86,6 +87,8 @@ class Migration(DatabaseCase):
             check=False,
         )
 
+
+class Migration(MigrationCase):
     def test_a_jdbc_sink_creates_a_table_for_each_topic_and_upserts_and_deletes_by_the_key(self):
         for topic in ("shop-orders", "shop-carts"):
             records = [

@@ -94,7 +94,7 @@ class Sinks(RuntimeCase):
         self.braid("connect", "replay", "out")
         self.assertEqual([value for value, _ in self.dead_letters("out", 3)], [b"poison 1", b"poison 2", b"poison 2"])
         self.drained("out")
-        self.assertEqual(self.target.lines()[2:], [Line("in", 1_000_000, 0, "k", "poison 1")])
+        self.assertEqual(self.target.lines()[2:], [Line("in", 0, 1, "k", "poison 1")])
         self.assertEqual((self.metric("dead_letters_total"), self.metric("messages_total")), (3, 3))
         self.braid("connect", "discard", "out")
         self.assertEqual(self.braid("connect", "letters", "out"), [])

@@ -127,7 +127,9 @@ class StandIns(WebCase):
         def answer(request):
             if "op=CREATE" in request.path:
                 return 307, "", {"Location": server.url + "/data"}
-            return {"FileStatuses": {}} if request.method == "GET" else next(to_renames, None) if "op=RENAME" in request.path else (201, "")
+            if "op=OPEN" in request.path:
+                return 404, {"RemoteException": {"exception": "FileNotFoundException"}}
+            return {"FileStatuses": {}} if request.method == "GET" else next(to_renames, {"boolean": True}) if "op=RENAME" in request.path else (201, "")
         server = StandIn(self, answer)
         return server
 
@@ -153,6 +155,7 @@ class StandIns(WebCase):
                 case "RENAME":
                     files[late[0]] = b""
                     files[asked["destination"]] = files.pop(path)
+                    return {"boolean": True}
                 case None if len(late) < 2:  # the first is still on its way, and the second breaks off
                     late.append(path)
                     files[path] = request.body[:10]
@@ -176,7 +179,7 @@ class StandIns(WebCase):
         self.run_example("hdfs", url=hadoop.url)
         _, data, rename = hadoop.posted()
         self.assertEqual(data.body[:4], b"PAR1")
-        self.assertRegex(rename.path, r"/lake/sensors/[^/]+/\.\w+\.part\?op=RENAME&destination=/lake/sensors/.*\.parquet&renameoptions=OVERWRITE&user.name=braid")
+        self.assertRegex(rename.path, r"/lake/sensors/[^/]+/\.\w+\.part\?op=RENAME&destination=/lake/sensors/.*\.parquet&user.name=braid")
         self.assert_gives_up_on_a_frozen_server("s3")
 
 

@@ -76,6 +76,7 @@ class Runner(MirrorCase):
         for name in NAMES:
             self.assertIn("also pushes 'a'", node.tries("link", "create", name, "--to", nowhere, "--push", "a").stderr)
         answers = [
-            self.http(node, "PUT", f"/api/v1/mirrors/m{number}", {"from": nowhere, "topics": "t"}) for number in range(17)
+            self.http(node, "PUT", f"/api/v1/mirrors/m{number}", {"from": nowhere, "topics": "t"})
+            for number in range(17)
         ]
         self.assertEqual([each.get("detail") for each in answers], [None] * 16 + ["a cluster has at most 16 mirrors"])

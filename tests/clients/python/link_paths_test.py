@@ -23,7 +23,8 @@ class Paths(LinkCase):
         self.state(lambda link: link["push"]["lag_records"] == link["pull"]["lag_records"] == 0, site, name)
 
     def refused(self, site, direction, name="next"):
-        return self.state(lambda link: "second path" in (link[direction]["error"] or ""), site, name)[direction]["error"]
+        found = self.state(lambda link: "second path" in (link[direction]["error"] or ""), site, name)
+        return found[direction]["error"]
 
     def test_three_sites_that_all_push_and_pull_have_each_record_once(self):
         sites = self.sites_with(3)

@@ -40,7 +40,7 @@ class SqlSinkTests:
         self.drained("auto")
         self.produce("auto_b", [("1", '{"later": "now"}'), ("2", None)])
         self.drained("auto")
-        self.assertEqual(self.sql("SELECT * FROM made_auto_a ORDER BY id"), [("1", "1"), ("2", "2.5")])
+        self.assertEqual(self.sql("SELECT * FROM made_auto_a ORDER BY id"), [("1", "1", "1"), ("2", "2.5", "NULL")])
         self.assertEqual(self.sql("SELECT id, n, later FROM made_auto_b"), [("1", "1", "now")])
         self.assertIn("only `topic`", self.probe(self.sink_settings("auto", table="${payload.table}")))
 
@@ -86,7 +86,8 @@ class SqlSinkTests:
         self.apply(self.sink_settings("held", table="held", positions="positions"))
         self.assertEqual(self.wait_for("held", lambda it: it["holding"] and it["failures"] > 1)["dead_letters"], 0)
         self.assertCountEqual(self.numbers("held"), range(10))
-        self.sql("ALTER TABLE held DROP CONSTRAINT small")
+        with self.paused("held"):  # Otherwise it may go in the middle of a run of refusals.
+            self.sql("ALTER TABLE held DROP CONSTRAINT small")
         self.drained("held")
         self.assertCountEqual(self.numbers("held"), range(-1, 200))
 
@@ -116,8 +117,8 @@ class SqlSinkTests:
                             ("1", '{"n": 5}'), ("3", '{"n": 6}'), ("4", '{"n": 7}'), ("3", None), ('{"id": 4}', None), ("4", '{"n": 8}'),
                             ("other", '{"id": 5, "n": 9}'), ("zero", None), (None, '{"n": 10}')], table="stock", keys="id")
         self.assertEqual(self.sql("SELECT * FROM stock ORDER BY id"),
-                         [("0", "0", "NULL"), ("1", "5", "kept"), ("2", "4", "NULL"), ("4", "8", "NULL"), ("5", "9", "NULL")])
-        self.assertCountEqual([value for value, _ in self.dead_letters("stock", 2)], [None, b'{"n": 10}'])
+                         [("0", "0", "NULL"), ("1", "5", "kept"), ("2", "3", "NULL"), ("4", "8", "NULL"), ("5", "9", "NULL")])
+        self.assertCountEqual([value for value, _ in self.dead_letters("stock", 3)], [b'{"n": 4}', None, b'{"n": 10}'])
 
     def test_a_damaged_payload_deletes_no_row_and_a_long_key_stays_whole(self):
         self.sql("CREATE TABLE wide (id DECIMAL(30) PRIMARY KEY)")
