@@ -102,19 +102,22 @@ bool MemberStatus::is_behind_apart(NodeId node) const {
   });
 }
 
-bool MemberStatus::is_drained_empty(NodeId node) const {
-  if (!wishes.drained.contains(node) || loans->count_of(node) > 0) return false;
-  if (has_any_apart(node)) return false;
+std::string_view MemberStatus::drain_obstacle(NodeId node) const {
   // It still votes on the catalog, and so do others that are drained and may be stopped as well.
   const auto stays = [&](ReplicaId it) {
     return replica.roster.is_enrolled(it) && is_in_reach(it.node) && !wishes.drained.contains(it.node);
   };
   if (std::ranges::count(replica.members.voters, node, &ReplicaId::node) > 0 && !replica.members.has_majority(stays))
-    return false;
-  if (!default_set || !default_set->keeps_any(node)) return !is_in_reach(node) || !with_copies.contains(node);
+    return "the catalog needs its vote, because too many other voters are drained or down";
+  if (loans->count_of(node) > 0) return "it still leads shards, until another node is in sync and takes them";
+  if (has_any_apart(node)) return "its replicas are still moving to other nodes";
+  if (!default_set || !default_set->keeps_any(node))
+    return is_in_reach(node) && with_copies.contains(node) ? "it is still deleting its replicas" : "";
   const auto others = possible_keepers();
-  return others.size() < replicas && 2 * others.size() > default_set->copies.size() &&
-         std::ranges::all_of(others, [&](NodeId other) { return default_set->in_sync.contains(other); });
+  if (others.size() >= replicas) return "its replicas are still moving to other nodes";
+  if (2 * others.size() <= default_set->copies.size()) return "too few other nodes would keep the shards";
+  const auto is_in_sync = [&](NodeId other) { return default_set->in_sync.contains(other); };
+  return std::ranges::all_of(others, is_in_sync) ? "" : "another node that keeps the shards is not in sync";
 }
 
 bool MemberStatus::lacks_kafka(NodeId node) const {
@@ -145,6 +148,11 @@ std::vector<std::string> MemberStatus::problems() const {
   if (const auto doors = replica.roster.with_role(&Traits::is_broker);
       !doors.empty() && std::ranges::all_of(doors, is_drained))
     all.emplace_back("all nodes that would take clients of MQTT and AMQP are drained: `braid node undrain` one");
+  auto may_vote = replica.roster.with_role(&Traits::is_meta);
+  if (std::erase_if(may_vote, is_drained) > 0 && 2 * may_vote.size() <= replica.members.voters.size())
+    all.emplace_back(
+        "too many nodes are drained for the others to have a majority, so none of them may be stopped: "
+        "undrain or remove one");
   // Without a majority nobody can update the catalog, so what it says about replicas and leaders may be stale.
   const bool is_current = follows_majority();
   if (is_current) add_replication_problem(*this, all);

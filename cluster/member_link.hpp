@@ -149,7 +149,9 @@ struct MemberStatus {
   bool has_any_apart(NodeId node) const;
   bool is_behind_apart(NodeId node) const;
   /// It neither leads nor keeps anything that another node could, and the shards can do without it.
-  bool is_drained_empty(NodeId node) const;
+  bool is_drained_empty(NodeId node) const { return wishes.drained.contains(node) && drain_obstacle(node).empty(); }
+  /// What the drain of that node waits for. It is empty if nothing.
+  std::string_view drain_obstacle(NodeId node) const;
   /// The shards are on their way to the nodes that were wished.
   bool is_reassigning() const;
 

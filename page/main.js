@@ -3,9 +3,9 @@
 // The frame: who is looking, the sections, and which of them the address names.
 import { addressOf, currentAddress } from './lib/address.js';
 import { notices } from './lib/dialog.js';
-import { fill, h } from './lib/dom.js';
+import { fill, h, patch } from './lib/dom.js';
 import { live, problem } from './lib/live.js';
-import { button, heading, state } from './lib/parts.js';
+import { button, heading, note, state } from './lib/parts.js';
 import { forgetPulse, pulse } from './lib/pulse.js';
 import { findSession, logOut, session } from './lib/session.js';
 import { access } from './views/access.js';
@@ -30,27 +30,27 @@ import { tables } from './views/tables.js';
 import { topics } from './views/topics.js';
 import { vhosts } from './views/vhosts.js';
 
-// A view is a function from the values of the address to what is shown.
+// A view is a function from the values of the address to what is shown. `needs` names a right in `session`.
 const SECTIONS = [
-  { name: 'overview', title: 'Overview', view: overview, isOfCluster: true },
+  { name: 'overview', title: 'Overview', view: overview, needs: 'seesCluster' },
   { name: 'data', title: 'Data', view: data },
   { name: 'topics', title: 'Topics', view: topics },
   { name: 'groups', title: 'Groups', view: groups },
   { name: 'schemas', title: 'Schemas', view: schemas },
-  { name: 'tables', title: 'Tables', view: tables, isOfCluster: true },
+  { name: 'tables', title: 'Tables', view: tables, needs: 'seesCluster' },
   { name: 'queues', title: 'Queues', view: queues },
   { name: 'exchanges', title: 'Exchanges', view: exchanges },
-  { name: 'policies', title: 'Policies', view: policies, isOfCluster: true },
-  { name: 'vhosts', title: 'Virtual hosts', view: vhosts, isOfCluster: true },
-  { name: 'flow', title: 'Flow', view: flow, isOfCluster: true },
-  { name: 'connectors', title: 'Connectors', view: connectors, isOfCluster: true },
-  { name: 'rules', title: 'Rules', view: rules, isOfCluster: true },
-  { name: 'links', title: 'Links', view: links, isOfCluster: true },
-  { name: 'clients', title: 'Clients', view: clients, isOfCluster: true },
-  { name: 'cluster', title: 'Cluster', view: cluster, isOfCluster: true },
-  { name: 'access', title: 'Access', view: access, isOfCluster: true },
-  { name: 'quotas', title: 'Quotas', view: quotas, isOfCluster: true },
-  { name: 'diagnosis', title: 'Diagnosis', view: diagnosis, isOfCluster: true },
+  { name: 'policies', title: 'Policies', view: policies, needs: 'seesCluster' },
+  { name: 'vhosts', title: 'Virtual hosts', view: vhosts, needs: 'seesCluster' },
+  { name: 'flow', title: 'Flow', view: flow, needs: 'seesCluster' },
+  { name: 'connectors', title: 'Connectors', view: connectors, needs: 'seesCluster' },
+  { name: 'rules', title: 'Rules', view: rules, needs: 'seesCluster' },
+  { name: 'links', title: 'Links', view: links, needs: 'seesCluster' },
+  { name: 'clients', title: 'Clients', view: clients, needs: 'seesCluster' },
+  { name: 'cluster', title: 'Cluster', view: cluster, needs: 'seesCluster' },
+  { name: 'access', title: 'Access', view: access, needs: 'seesUsers' },
+  { name: 'quotas', title: 'Quotas', view: quotas, needs: 'seesCluster' },
+  { name: 'diagnosis', title: 'Diagnosis', view: diagnosis, needs: 'seesCluster' },
 ];
 const NOWHERE = { title: 'Not found', view: () => heading('Not found', 'The console has no page at this address.') };
 
@@ -60,7 +60,7 @@ const main = h('main', { tabindex: -1 });
 function showAddress() {
   if (!main.isConnected) return;
   const { section, values } = currentAddress();
-  const offered = SECTIONS.filter(({ isOfCluster }) => session.seesCluster || !isOfCluster);
+  const offered = SECTIONS.filter(({ needs }) => !needs || session[needs]);
   const current = section ? (SECTIONS.find(({ name }) => name === section) ?? NOWHERE) : offered[0];
   document.title = `${values.name ?? current.title} · Braid`;
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
@@ -103,14 +103,14 @@ function showFrame() {
       h(
         'button.find',
         { onclick: openSearch },
-        h('span', 'Find', h('span.minor', ' a topic, queue, group or client')),
-        h('kbd.minor', '/'),
+        h('span', 'Find', h('span', ' a topic, queue, group or client')),
+        h('kbd', '/'),
       ),
       session.seesCluster && health(),
       session.needsLogin &&
         h(
           'div.actions',
-          h('span.minor', session.user, session.isReader && ', read-only'),
+          h('span', session.user, session.isReader && ', read-only'),
           session.isAnonymous ? button('Log in', showLogin) : button('Log out', () => logOut().then(start, start)),
         ),
     ),
@@ -127,13 +127,24 @@ function showLogin() {
   document.querySelector('input').focus();
 }
 
+let restart;
+
 async function start() {
+  clearTimeout(restart);
   try {
     await findSession();
     showFrame();
   } catch (error) {
     if (error.status === 401) return showLogin();
-    fill(document.body, h('main.alone', h('h1', 'Braid'), problem(error), button('Try again', start)));
+    const logIn = () => {
+      clearTimeout(restart);
+      showLogin();
+    };
+    // The node that has the session may be down, and this one can begin another.
+    const way = error.status === 503 && button('Log in again', logIn);
+    const page = h('main.alone.waiting', h('h1', 'Braid'), problem(error), note('This page keeps trying.'), way);
+    (document.querySelector('.waiting') ? patch : fill)(document.body, page);
+    restart = setTimeout(start, 2000);
   }
 }
 

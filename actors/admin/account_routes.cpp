@@ -339,12 +339,17 @@ void begin_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 void describe_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const security::Rights& rights = request.rights;
   const security::Roles roles = rights.roles();
+  const Authentication authentication = request.caller->loop_services().settings.security.authentication;
   reply({200,
          Json::Object{{"user", rights.principal().name},
                       {"tenant", rights.principal().tenant},
                       {"roles", Json::Array(roles.begin(), roles.end())},
                       {"login_needed", request.caller->needs_login()},
+                      {"authentication", authentication == Authentication::off ? "off"
+                                         : request.caller->needs_login()       ? "required"
+                                                                               : "optional"},
                       {"may", Json::Object{{"administer", rights.decide(Verb::alter, kCluster).allowed},
+                                           {"administer_tenant", rights.administers_tenant()},
                                            {"describe_cluster", rights.decide(Verb::describe, kCluster).allowed}}}},
          {}});
 }
@@ -374,13 +379,20 @@ constexpr AdminRoute kAccountRoutes[] = {
     {"POST", "/api/v1/rules/test", kLookAtTenant, test_rules, AdminRoute::Body::needed},
     {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
     {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
+    {"POST", "/api/v1/session/password", kLogIn, change_own_password, AdminRoute::Body::needed},
+};
+/// These work without a majority, so that the console opens and says what is wrong.
+constexpr AdminRoute kLoginRoutes[] = {
     {"GET", "/api/v1/session", kLogIn, describe_session},
     {"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional},
-    {"POST", "/api/v1/session/password", kLogIn, change_own_password, AdminRoute::Body::needed},
     {"DELETE", "/api/v1/session", kLogIn, end_session},
 };
 
 }  // namespace
+
+std::span<const AdminRoute> login_routes() {
+  return kLoginRoutes;
+}
 
 std::span<const AdminRoute> account_routes() {
   return kAccountRoutes;

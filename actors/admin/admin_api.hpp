@@ -86,7 +86,8 @@ struct GroupLag {
   std::int32_t partition = 0;
   std::uint64_t records = 0;
   std::int64_t age_ms = 0;  ///< of the batch that it has to read next; 0 when there is none
-  Offset committed{0}, end{0};
+  Offset committed{0};      ///< It is negative if the group has none here: then all records count as unread.
+  Offset end{0};
   Timestamp committed_at{-1};  ///< It is negative if the time is not known.
 };
 /// There may be very many, which are not to be moved when there is one more.

@@ -31,7 +31,7 @@ bool names_tag(std::string_view if_match, const std::string& tag) {
 void await_turn(Loop& loop, ConditionalChange asked, std::int64_t until_ms) {
   if (is_turn_taken.test_and_set()) {
     if (loop.now_ms() >= until_ms)
-      return asked.reply(error_at(asked.path, 503, "overloaded", "timed out waiting for other changes with If-Match"));
+      return asked.reply(error_at(asked.path, 503, "overloaded", "timed out waiting for other conditional changes"));
     loop.after(kTryTurnAgainMs, [&loop, asked = std::move(asked), until_ms] { await_turn(loop, asked, until_ms); });
     return;
   }
@@ -41,6 +41,9 @@ void await_turn(Loop& loop, ConditionalChange asked, std::int64_t until_ms) {
   };
   asked.look([asked, reply](AdminResponse now) {
     if (now.status != 200 && now.status != 404) return reply(std::move(now));
+    if (asked.if_match.empty())
+      return now.status == 404 ? asked.change(reply)
+                               : reply(error_at(asked.path, 412, "exists", "one of that name exists already"));
     if (now.status == 200 && names_tag(asked.if_match, now.tag)) return asked.change(reply);
     reply(error_at(
         asked.path, 412, "changed_meanwhile",

@@ -20,8 +20,12 @@ Unexpected<AdminError> groups_not_there() {
 
 class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
  public:
-  LagSurvey(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply)
-      : self_(self), groups_(std::move(groups)), with_ages_(with_ages), reply_(std::move(reply)) {}
+  LagSurvey(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply, AssignedTopics assigned)
+      : self_(self),
+        groups_(std::move(groups)),
+        assigned_(std::move(assigned)),
+        with_ages_(with_ages),
+        reply_(std::move(reply)) {}
 
   void next_group() {
     if (groups_.empty()) return reply_(std::move(lags_));
@@ -36,6 +40,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
           if (fetched.error != kafka::ErrorCode::none && fetched.error != kafka::ErrorCode::group_id_not_found)
             return self->reply_(groups_not_there());
           self->offsets_ = std::move(fetched.offsets);
+          self->add_uncommitted_partitions();
           self->next_offset_ = 0;
           self->measure_some();
         },
@@ -46,6 +51,22 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
   /// Each brings a whole batch for the sake of its time.
   static constexpr std::size_t kReadsAtOnce = 8;
 
+  /// Of the topics in which the group has an offset, and those that its members are assigned.
+  void add_uncommitted_partitions() {
+    std::erase_if(offsets_, [](const auto& it) { return it.second.offset.value < 0; });
+    if (offsets_.empty()) return;
+    std::map<OffsetKey, CommittedOffset> all(offsets_.begin(), offsets_.end());
+    std::set<std::string> topics = std::move(assigned_[group_]);
+    for (const auto& each : offsets_) topics.insert(each.first.topic);
+    CommittedOffset none;
+    none.offset = Offset(-1);
+    none.committed = Timestamp{-1};
+    for (const std::string& name : topics)
+      if (const TopicRef topic = self_->services.directory.find(name))
+        for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i) all.try_emplace({name, i}, none);
+    offsets_.assign(all.begin(), all.end());
+  }
+
   void measure_some() {
     if (next_offset_ == offsets_.size()) return next_group();
     std::vector<AdminAgent::LogFigures> logs;
@@ -53,7 +74,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
       const auto& [key, committed] = offsets_[next_offset_++];
       const TopicRef topic = self_->services.directory.find(key.topic);
       const PartitionPlacement* place = topic ? topic->partition(PartitionIndex{key.partition}) : nullptr;
-      if (!place || committed.offset.value < 0) continue;
+      if (!place) continue;
       logs.push_back({place->shard, place->id});
       lags_.push_back({group_, key.topic, key.partition, 0, 0, committed.offset, Offset{0}, committed.committed});
     }
@@ -107,6 +128,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
   };
   AdminAgent* self_;
   GroupList groups_;  ///< still to be measured
+  AssignedTopics assigned_;
   const bool with_ages_;
   AdminReply<GroupLags> reply_;
   std::string group_;
@@ -144,8 +166,9 @@ void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
       [all, reply] { reply(std::move(*all)); });
 }
 
-void measure_groups(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply) {
-  std::make_shared<LagSurvey>(self, std::move(groups), with_ages, std::move(reply))->next_group();
+void measure_groups(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply,
+                    AssignedTopics assigned) {
+  std::make_shared<LagSurvey>(self, std::move(groups), with_ages, std::move(reply), std::move(assigned))->next_group();
 }
 
 }  // namespace braid

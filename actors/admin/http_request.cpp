@@ -268,9 +268,9 @@ void HttpSession::check_rights_and_run() {
 void HttpSession::run_or_forward() {
   const auto& head = request_head();
   std::string body = tool_call_ ? std::move(tool_call_->body) : parser_.take_body();
-  // Changes with If-Match take turns, which needs a single node.
-  const bool takes_turn =
-      route_.route->method != "GET" && !head.field("if-match").empty() && has_entity_tag(route_.route->path);
+  // Conditional changes take turns, which needs a single node.
+  const bool takes_turn = is_conditional() && (has_entity_tag(route_.route->path) ||
+                                               can_require_new(route_.route->method, route_.route->path));
   if (!(route_.runs_at_shard_zero || takes_turn) || !port_.forwarder || !port_.forwarder->is_needed())
     return run_route(std::move(body));
   const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {

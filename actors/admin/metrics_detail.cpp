@@ -33,9 +33,10 @@ constexpr DetailMetric<PartitionInfo> kOfTopics[] = {
 constexpr DetailMetric<GroupLag> kOfGroups[] = {
     {"braid_group_committed_offset", "The group's committed offset",
      [](auto& text, const auto& part, auto labels) {
-       text.sample(static_cast<std::uint64_t>(part.committed.value), labels);
+       if (part.committed.value >= 0) text.sample(static_cast<std::uint64_t>(part.committed.value), labels);
      }},
-    {"braid_group_lag_records", "The group's lag: records after its committed offset",
+    {"braid_group_lag_records",
+     "The group's lag: records after its committed offset, or all if it has none in that partition",
      [](auto& text, const auto& part, auto labels) { text.sample(part.records, labels); }},
     {"braid_group_lag_seconds",
      "The age of the next batch that the group has to read, by its timestamp; 0 if there is none",

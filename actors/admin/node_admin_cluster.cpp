@@ -60,7 +60,7 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
       {"drain", !is_drained                    ? "no"
                 : status->is_drained_empty(id) ? "done"
                                                : "under way"},
-      {"note", note}};
+      {"note", note.empty() && is_drained ? std::string(status->drain_obstacle(id)) : note}};
 }
 
 Json::Array nodes_of(const MemberStatus& status, NodeId own, const cluster::Traits& traits) {

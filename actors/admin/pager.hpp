@@ -11,6 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "model/text_search.hpp"
+
 namespace braid {
 
 struct PageWish {
@@ -19,9 +21,7 @@ struct PageWish {
   std::string search = {}, prefix = {};
   bool has_internal = true;  ///< A list of topics includes those that the broker has created for itself.
 
-  bool matches(std::string_view name) const {
-    return name.starts_with(prefix) && name.find(search) != std::string_view::npos;
-  }
+  bool matches(std::string_view name) const { return name.starts_with(prefix) && contains_ignoring_case(name, search); }
 };
 
 template <class Thing>

@@ -60,14 +60,19 @@ void RouteRunner::run_parsed(Result<Json, std::string> body) {
       respond(std::move(response));
   });
   auto given = std::make_shared<const Json>(std::move(*body));
-  const auto& head = request_head();
-  if (route_.route->method != "GET" && !head.field("if-match").empty()) return run_if_matches(given, reply);
+  if (is_conditional()) return run_if_matches(given, reply);
   if (wants_live_list())
     return answer_live(actor_.loop(), actor_.guard([this, given](AdminAnswer to) {
       call_route(route_, query_values_, given, std::move(to));
     }),
                        reply);
   call_route(route_, std::move(query_values_), std::move(given), reply);
+}
+
+bool RouteRunner::is_conditional() const {
+  const auto& head = request_head();
+  return route_.route->method != "GET" &&
+         (!head.field("if-match").empty() || (!head.field("if-none-match").empty() && !is_extension_path(path_)));
 }
 
 bool RouteRunner::wants_live_list() const {
@@ -125,7 +130,11 @@ void RouteRunner::call_route(const FoundRoute& found, std::map<std::string, std:
 }
 
 void RouteRunner::run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply) {
-  if (!has_entity_tag(route_.route->path))
+  const std::string_view if_match = request_head().field("if-match"), if_none = request_head().field("if-none-match");
+  if (!if_none.empty() &&
+      (if_none != "*" || !if_match.empty() || !can_require_new(route_.route->method, route_.route->path)))
+    return respond(error_at(path_, 412, "no_tag", "this request does not take that If-None-Match", "omit it"));
+  if (if_none.empty() && !has_entity_tag(route_.route->path))
     return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "omit If-Match"));
   const FoundRoute getter = find_route("GET", path_);
   if (!meets(getter.route->need, getter.names.empty() ? "" : getter.names.front())) return;
@@ -138,7 +147,7 @@ void RouteRunner::run_if_matches(const std::shared_ptr<const Json>& body, const 
     if (rights_changed_ && !meets(route_.route->need, route_.names.empty() ? "" : route_.names.front())) return;
     call_route(route_, std::move(query_values_), body, std::move(to));
   });
-  change_if_matches(actor_.loop(), {path_, std::string(request_head().field("if-match")), look, change, reply});
+  change_if_matches(actor_.loop(), {path_, std::string(if_match), look, change, reply});
 }
 
 void RouteRunner::change_accounts(const AccountsRoute& edit, const AdminAnswer& reply) {

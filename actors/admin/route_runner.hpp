@@ -38,6 +38,8 @@ class RouteRunner {
   void run_route(std::string body);
   /// Whether the client asks for a list as a stream of events.
   bool wants_live_list() const;
+  /// Whether it is a change with If-Match or If-None-Match.
+  bool is_conditional() const;
   /// From now on a change of the caller's rights calls `on_rights_changed`.
   void watch_rights();
   bool is_within_tenant(Need need) const;

@@ -60,6 +60,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {exchange_routes, About::cluster},
     {binding_routes, About::cluster},
     {account_routes, About::cluster},
+    {login_routes, About::this_node},
     {quota_routes, About::cluster},
     {federation_routes, About::cluster},
     {mirror_routes, About::cluster},

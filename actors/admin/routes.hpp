@@ -157,6 +157,7 @@ std::span<const AdminRoute> cluster_routes();
 std::span<const AdminRoute> topic_routes();
 std::span<const AdminRoute> rabbitmq_routes();
 std::span<const AdminRoute> account_routes();
+std::span<const AdminRoute> login_routes();
 std::span<const AdminRoute> rabbitmq_account_routes();
 std::span<const AdminRoute> quota_routes();
 std::span<const AdminRoute> schema_routes();

@@ -140,10 +140,21 @@ bool is_topic_name(const std::string& name, const AdminAnswer& reply) {
 
 void describe_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!is_topic_name(request.names[0], reply)) return;
-  const auto described = [reply = std::move(reply), said = request.names[0]](Result<TopicDescription, AdminError> it) {
+  const Resource topic{Kind::topic, request.names[0]};
+  const bool sees_settings = request.rights.decide(Verb::describe_configs, topic).allowed;
+  if (!sees_settings && !request.rights.decide(Verb::describe, topic))
+    return reply({.body = {}, .allow = {}, .denial = schemas::Denial{Verb::describe, request.names[0]}});
+  const auto described = [reply = std::move(reply), said = request.names[0],
+                          sees_settings](Result<TopicDescription, AdminError> it) {
     if (!it) return reply(error_response(it.error()));
     it->topic.name = said;
-    reply({.body = description_json(*it), .allow = {}, .tag = entity_tag(to_json(to_json_object(it->topic)))});
+    if (!sees_settings) {
+      it->topic.config.clear();
+      it->settings.clear();
+    }
+    reply({.body = description_json(*it),
+           .allow = {},
+           .tag = sees_settings ? entity_tag(to_json(to_json_object(it->topic))) : ""});
   };
   api.describe_topic(whole_name(request.rights.principal().tenant, request.names[0]), described);
 }
@@ -161,7 +172,7 @@ void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply)
 constexpr AdminRoute kTopicRoutes[] = {
     {"GET", "/api/v1/topics", kLogIn, list_topics},
     {"POST", "/api/v1/topics", {Need::Of::topic, Verb::create}, create_topic, AdminRoute::Body::needed},
-    {"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic},
+    {"GET", "/api/v1/topics/*", kLogIn, describe_topic},
     {"DELETE", "/api/v1/topics/*", {Need::Of::topic, Verb::remove}, delete_topic},
 };
 

@@ -13,11 +13,14 @@
 
 namespace braid {
 
+class ConnectedClient;
+
 struct ClientFacts {
   /// Of filters, channels, consumers and senders, each.
   static constexpr std::size_t kMostDetails = 1000;
 
-  std::uint64_t id = 0;  ///< of its actor
+  std::uint64_t id = 0;                     ///< of its actor
+  const ConnectedClient* source = nullptr;  ///< It is valid only during the visit of a walk.
   std::int64_t connected_ms = 0;
   std::string_view protocol, version;
   std::string client_id, software, user, tenant, vhost;
@@ -62,6 +65,8 @@ class ConnectedClient {
  public:
   /// False while it has not come in, and when it is leaving.
   virtual bool describe_client(ClientFacts& facts, bool with_details) = 0;
+  /// Why it would not get an MQTT message of this whole name. It is empty if it would.
+  virtual std::string why_denied(std::string_view /*name*/) const { return {}; }
   /// Ends the connection; the client is told `reason` if its protocol can.
   virtual void kick(std::string_view reason) = 0;
   /// Settings have changed that say who may be connected: it ends if it may not.

@@ -63,7 +63,7 @@ void JobTable::tick() {
     std::vector<ext::Lease> problems;
     for (const std::string& each : entry.job->tick()) {
       const std::string sentence = fmt::format("the {} {} {}", facts_of(key.first).name, key.second, each);
-      if (entry.problems.empty()) BRAID_LOG_LIMITED(warning, "federation", {}, "{}", sentence);
+      if (entry.problems.empty()) BRAID_LOG_LIMITED(warning, "link", {}, "{}", sentence);
       problems.push_back(host_.instance.extension.add_problem(sentence));
     }
     entry.problems = std::move(problems);

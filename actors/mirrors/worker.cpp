@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstddef>
 #include <exception>
-#include <random>
 #include <set>
 #include <utility>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "actors/mirrors/schemas.hpp"
 #include "clients/socket.hpp"
 #include "schemas/registry/requests.hpp"
+#include "security/crypto.hpp"
 
 namespace braid::mirrors {
 namespace {
@@ -60,7 +60,7 @@ class Worker {
         looked_ms_ = 0;
         copier_.distrust();
         report();
-        redial_.note_failure(progress_.error, steady_ms(), std::random_device()());
+        redial_.note_failure(progress_.error, steady_ms(), std::hash<std::string>()(security::random_word()));
         local_.pause(redial_.wait_ms(steady_ms()));
       }
   }

@@ -59,6 +59,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   const char* name() const override { return "mqtt-session"; }
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
+  std::string why_denied(std::string_view name) const override;
   void kick(std::string_view reason) override;
   void reconsider() override;
   bool is_bound_to_shards() const override { return claimed_ && !access_.is_remote(); }

@@ -5,6 +5,14 @@
 
 namespace braid::mqtt {
 
+std::string Session::why_denied(std::string_view name) const {
+  if (access_.is_unlimited()) return {};
+  const std::string said(mqtt_name_within(access_.tenant(), name).value_or(""));
+  if (said.empty()) return "it belongs to another tenant";
+  const security::Decision decision = access_.decide_names(Verb::read, said, name);
+  return decision ? "" : decision.why();
+}
+
 bool Session::describe_client(ClientFacts& facts, bool with_details) {
   if (phase_ != Phase::connected) return false;
   access_.describe(facts);

@@ -97,7 +97,10 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
   httplib::Request request;
   request.method = method;
   request.path = path;
-  if (!tag.empty()) request.set_header("If-Match", tag);
+  if (tag == kNothingThere)
+    request.set_header("If-None-Match", "*");
+  else if (!tag.empty())
+    request.set_header("If-Match", tag);
   if (method == "POST" || method == "PUT" || method == "PATCH") {
     request.body = body.get<std::nullptr_t>() ? "{}" : to_json(body);
     request.set_header("Content-Type", "application/json");

@@ -41,6 +41,8 @@ class AdminClient {
     std::string body;
     std::string tag = {};  ///< its ETag
   };
+  /// As a `tag`, it makes the answer 412 if anything is there.
+  static constexpr const char* kNothingThere = "none";
   /// Whatever its status. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH. With a `tag` the
   /// answer is 412 when what is there has another by now.
   Answer exchange(const std::string& method, const std::string& path, const Json& body = {},

@@ -211,6 +211,7 @@ std::vector<Command> CommandRows::make() const {
                      {"--define NAME=VALUE...", "A policy key and its value, as in RabbitMQ", needed},
                      {"--apply-to WHAT", "queues, classic_queues, quorum_queues, streams, exchanges or all (default)"},
                      {"--priority N", "The matching policy with the highest priority applies (default 0)"},
+                     {"--new", "Fail if the policy exists"},
                      of_operator,
                      vhost})},
       {"policy list", "", policy_list, "List the policies", "braid policy list -o yaml",

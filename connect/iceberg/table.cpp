@@ -160,6 +160,16 @@ std::string Table::position_property(const std::string& place) const {
   return std::string(kPositionProperty) + task_.options.text("name") + '/' + place;
 }
 
+std::set<std::string> Table::written_topics() const {
+  std::set<std::string> topics;
+  const std::string prefix = position_property("");
+  const Json* const properties = version_.metadata.find("properties");
+  if (!properties || !properties->get<Json::Object>()) return topics;
+  for (const auto& [name, value] : *properties->get<Json::Object>())
+    if (name.starts_with(prefix)) topics.insert(name.substr(prefix.size(), name.rfind('/') - prefix.size()));
+  return topics;
+}
+
 /// The newest snapshot of this connector has them. The table's properties stand in if that has expired, or is from
 /// version 0.1.0.
 void Table::read_positions() {

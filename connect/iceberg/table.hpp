@@ -22,6 +22,8 @@ class Table {
   explicit Table(const Task& task);
 
   bool exists() const { return version_.metadata.get<Json::Object>() != nullptr; }
+  /// The topics from which this connector, or an earlier one of its name, has written to it.
+  std::set<std::string> written_topics() const;
   /// Creates the table with this schema, unless it exists. This must precede all calls below.
   void prepare(const Schema& schema, const Partitioning& partitioning);
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "connect/database/values.hpp"
 #include "connect/driver/refusal_run.hpp"
 #include "connect/iceberg/maintenance.hpp"
 #include "connect/iceberg/message_row.hpp"
@@ -72,6 +73,13 @@ class TableSink final : public Sink {
       if (stored_files_.size() >= kMostFilesInCommit) commit_rows();
     }
     return rejections;
+  }
+
+  void probe() override {
+    const std::vector<std::string> wanted = database::parts_of(task_.options.text("from.topics"));
+    for (const std::string& each : table_.written_topics())
+      if (!wanted.empty() && std::ranges::count(wanted, each) == 0)
+        task_.warn("the table exists already, with rows of the topic " + each);
   }
 
   void commit() override {

@@ -15,7 +15,9 @@
 #include "connect/rules/runner.hpp"
 #include "connect/rules/totals.hpp"
 #include "connect/rules/trial.hpp"
+#include "connect/runtime/replacing.hpp"
 #include "model/tenant.hpp"
+#include "model/text_search.hpp"
 
 namespace braid::connect::ruling {
 namespace {
@@ -108,6 +110,7 @@ class Desk {
   using BookRef = std::shared_ptr<const Book>;
   /// The rules of a request, and what stores the message of each of their tests.
   struct File {
+    Replacing replacing;
     std::vector<Rule> rules;
     std::vector<std::vector<std::string>> stored_in = {};
   };
@@ -204,7 +207,7 @@ class Desk {
       Json next;
       std::int64_t total = 0;
       for (const auto& [name, entry] : book->entries) {
-        if (name.find(search) == std::string::npos || (++total, name <= after)) continue;
+        if (!contains_ignoring_case(name, search) || (++total, name <= after)) continue;
         page.size() < limit ? page.push_back(json_of_entry(name, entry, figures, is_restricted))
                             : void(next = page.back().text("name"));
       }
@@ -263,7 +266,7 @@ class Desk {
       auto found = read_rules(is_by_name ? std::string(stored->second.text()) : read->body.text("text"));
       found ? void(read->file.rules = std::move(*found)) : void(read->refusal = refusal_of(found.error()));
     };
-    workshop_.run(work, [=, this, path = request.path] {
+    workshop_.run(work, [=, this, path = request.path, replacing = Replacing(request)] {
       if (read->refusal) return respond(*read->refusal);
       const Json* const message = read->body.find("message");
       if (message ? !message->get<Json::Object>() : path == "/v1/explain")
@@ -275,6 +278,7 @@ class Desk {
         std::vector<std::string>& topics = read->file.stored_in.emplace_back();
         for (const RuleTest& test : rule.tests) topics.push_back(topic_storing(test.message, rule.tenant));
       }
+      read->file.replacing = replacing;
       const FileRef file(read, &read->file);
       if (path == "/v1/test" && message) return try_message(file, *message, respond);
       test(file, path == "/v1/apply", respond);
@@ -353,6 +357,9 @@ class Desk {
           std::size_t count = shard_->state().size() - shard_->state().count(kGenerationKey);
           for (const Rule& rule : file->rules) count += 1 - shard_->state().count(std::string(kRulePrefix) + rule.name);
           if (count > kMostRules) return refusal_of(400, "refused", "there may be at most 10,000 rules");
+          for (const Rule& rule : file->rules)
+            if (!file->replacing.allows(rule.name) && transaction.get(std::string(kRulePrefix) + rule.name))
+              return refusal_of(409, "exists", "there is a rule '" + rule.name + "' already");
           Json::Array changes;
           for (const Rule& rule : file->rules) {
             const std::string key = std::string(kRulePrefix) + rule.name;

@@ -29,6 +29,17 @@ ext::Response plugins_answer(std::span<const std::string> path) {
   return json_answer(Json::Object{{"plugins", std::move(all)}});
 }
 
+/// Who can only send JSON sends {"text": FILE}.
+std::string unwrapped(const std::string& body) {
+  const Json wrapped = parse_json(body).value_or({});
+  return wrapped.find("text") && !wrapped.find("type") ? wrapped.text("text") : body;
+}
+
+ext::Response options_answer(const std::string& body) {
+  const auto settings = read_settings(unwrapped(body));
+  return settings ? json_answer(Json::Object{{"settings", settings_json(*settings)}}) : refusal_of(settings.error());
+}
+
 /// Errors and notes can quote messages, and URLs and headers can have keys under any name. This replaces them anywhere
 /// in an answer, including Kafka Connect's.
 Json without_errors(const Json& value, bool is_withheld = false) {
@@ -98,7 +109,10 @@ void Front::answer_ours(const ext::Request& request, std::span<const std::string
   const std::string what = path.size() == 1 ? request.method + ' ' + path.front() : "";
   if (what == "GET connectors") return list(connectors_json, respond);
   if (what == "POST apply")
-    return with_plans(request.body, respond, [this, respond](const auto& plans) { apply(plans, respond); });
+    return with_plans(request.body, respond, [this, respond, replacing = Replacing(request)](const auto& plans) {
+      apply(plans, replacing, respond);
+    });
+  if (what == "POST read") return compute([file = request.body] { return options_answer(file); }, respond);
   if (what == "POST probe")
     return with_plans(request.body, respond, [this, respond](const auto& plans) { probe_all(plans, respond); });
   if (what != "POST validate")
@@ -172,9 +186,7 @@ void Front::with_plans(const std::string& file, const Respond& respond,
                        std::function<void(const std::vector<PlanRef>&)> then) {
   const auto plans = std::make_shared<std::vector<PlanRef>>();
   const auto read = [file, plans] {
-    // Who can only send JSON sends {"text": FILE}.
-    const Json wrapped = parse_json(file).value_or({});
-    const auto found = read_plans(wrapped.find("text") && !wrapped.find("type") ? wrapped.text("text") : file);
+    const auto found = read_plans(unwrapped(file));
     if (found) *plans = *found;
     return found ? ext::Response() : refusal_of(found.error());
   };
@@ -183,13 +195,15 @@ void Front::with_plans(const std::string& file, const Respond& respond,
 }
 
 /// Each is a transaction of its own; what has failed of a file can be applied again.
-void Front::apply(const std::vector<PlanRef>& plans, const Respond& respond) {
+void Front::apply(const std::vector<PlanRef>& plans, const Replacing& replacing, const Respond& respond) {
   const auto answers = std::make_shared<std::vector<ext::Response>>(plans.size());
-  const auto step = [this, plans, answers](std::size_t i, const std::function<void()>& next) {
-    ask(plans[i]->name, "PUT", "", to_json(settings_json(plans[i]->given)), [answers, i, next](ext::Response answer) {
+  const auto step = [this, plans, answers, replacing](std::size_t i, const std::function<void()>& next) {
+    const auto answered = [answers, i, next](ext::Response answer) {
       (*answers)[i] = std::move(answer);
       next();
-    });
+    };
+    ask(plans[i]->name, "PUT", "", to_json(settings_json(plans[i]->given)), answered,
+        {{"new", replacing.allows(plans[i]->name) ? "false" : "true"}});
   };
   for_each_step(plans.size(), kAskedAtOnce, step, [this, plans, answers, respond] {
     Json::Array all;

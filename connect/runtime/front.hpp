@@ -5,6 +5,7 @@
 #pragma once
 
 #include "connect/runtime/answers.hpp"
+#include "connect/runtime/replacing.hpp"
 
 namespace braid::connect {
 
@@ -27,7 +28,7 @@ class Front {
   void pass_on(const std::string& name, ext::Request request, Respond respond);
   void with_plans(const std::string& file, const Respond& respond,
                   std::function<void(const std::vector<PlanRef>&)> then);
-  void apply(const std::vector<PlanRef>& plans, const Respond& respond);
+  void apply(const std::vector<PlanRef>& plans, const Replacing& replacing, const Respond& respond);
   void report_starts(Json::Array results, const Respond& respond);
   void validate(const std::vector<PlanRef>& plans, const Respond& respond);
   void probe_all(const std::vector<PlanRef>& plans, const Respond& respond);

@@ -3,6 +3,7 @@
 
 #include "config/units.hpp"
 #include "connect/driver/inbox.hpp"
+#include "connect/runtime/replacing.hpp"
 #include "model/murmur2.hpp"
 
 namespace braid::connect {
@@ -103,7 +104,7 @@ void Keeper::put(const std::string& name, const ext::Request& request, const Res
     return respond(problem(400, "bad_request", "it belongs to another shard"));
   if (!connectors_.contains(name) && connectors_.size() >= kMostOfShard)
     return respond(problem(409, "too_many", "its shard has reached the limit of 250 connectors"));
-  add(name).apply(*settings, request.query.contains("new"), wanted, respond);
+  add(name).apply(*settings, !Replacing(request).allows(name), wanted, respond);
 }
 
 void Keeper::list(const Respond& respond) {

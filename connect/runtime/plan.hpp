@@ -58,6 +58,8 @@ std::optional<Settings> settings_from(const Json& object);
 
 /// One connector, or `connectors:` with a list of them (plan_file.cpp).
 Result<std::vector<PlanRef>, std::vector<Mistake>> read_plans(std::string_view yaml);
+/// The options of one connector by their full names, whether or not they are valid and complete.
+Result<Settings, std::vector<Mistake>> read_settings(std::string_view yaml);
 /// "line 3, column 7: port: expected ..."; one in each line.
 std::string describe_mistakes(std::span<const Mistake> mistakes);
 

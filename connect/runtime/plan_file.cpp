@@ -14,14 +14,19 @@ constexpr std::size_t kMostOfFile = 200;
 
 class PlanFile {
  public:
-  void read(const YamlNode& connector) {
-    if (connector.kind != YamlNode::Kind::mapping)
-      return complain(connector, "", "expected a connector: its name, its type, and its options");
+  /// Returns nothing if it has complained.
+  const Settings* read_options(const YamlNode& connector) {
     settings_.clear();
     places_.clear();
     const std::size_t before = mistakes.size();
-    flatten(connector, "");
-    if (mistakes.size() != before) return;
+    connector.kind == YamlNode::Kind::mapping
+        ? flatten(connector, "")
+        : complain(connector, "", "expected a connector: its name, its type, and its options");
+    return mistakes.size() == before ? &settings_ : nullptr;
+  }
+
+  void read(const YamlNode& connector) {
+    if (!read_options(connector)) return;
     const auto plan = make_plan(settings_);
     for (const Mistake& each : plan ? std::vector<Mistake>() : plan.error())
       complain(places_.contains(each.option) ? *places_[each.option] : connector, each.option, each.text);
@@ -81,6 +86,15 @@ Result<std::vector<PlanRef>, std::vector<Mistake>> read_plans(std::string_view y
   std::ranges::stable_sort(file.mistakes, {}, &Mistake::line);
   if (!file.mistakes.empty()) return Unexpected{file.mistakes};
   return file.plans;
+}
+
+Result<Settings, std::vector<Mistake>> read_settings(std::string_view yaml) {
+  const auto root = parse_yaml(yaml);
+  if (!root) return Unexpected{std::vector{Mistake{"", root.error().text, root.error().line, root.error().column}}};
+  PlanFile file;
+  const Settings* const settings = file.read_options(*root);
+  if (!settings) return Unexpected{file.mistakes};
+  return *settings;
 }
 
 std::string describe_mistakes(std::span<const Mistake> mistakes) {

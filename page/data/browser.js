@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The messages of one source: how to read it, the rows, and the one that is chosen.
-import { link } from '../lib/address.js';
+import { link, remember } from '../lib/address.js';
 import { fill, h, settled } from '../lib/dom.js';
 import { action, note, searchField, select } from '../lib/parts.js';
 import { POSITIONS } from '../lib/position.js';
@@ -9,7 +9,8 @@ import { feed } from './feed.js';
 import { describeMessage } from './message.js';
 import { redrive } from './redrive.js';
 
-export function browser(source) {
+/** `asked` has the values of the address. */
+export function browser(source, asked) {
   const rows = h('div.fed');
   const chosen = h('aside.message', { 'aria-label': 'The chosen message', tabindex: 0 });
   const reread = settled(read);
@@ -21,7 +22,11 @@ export function browser(source) {
     Object.fromEntries(Object.entries(source.ways).map(([name, { title }]) => [name, title])),
     reread.now,
   );
-  const position = h('input', { 'aria-label': 'Position', title: POSITIONS, value: '1h ago', oninput: reread });
+  const position = h('input', { 'aria-label': 'Position', title: POSITIONS, oninput: reread });
+  contains.value = asked.contains ?? '';
+  where.value = asked.where ?? '';
+  position.value = asked.from ?? '1h ago';
+  if (Object.hasOwn(source.ways, asked.way)) ways.value = asked.way;
 
   /** A tail shows a change by itself. */
   const afterChange = () => source.ways[ways.value].tail || reread.now();
@@ -50,6 +55,13 @@ export function browser(source) {
       ...(contains.value.trim() && { contains: contains.value.trim() }),
       ...(where.value.trim() && { where: where.value }),
     };
+    if (rows.isConnected)
+      remember({
+        contains: filter.contains,
+        where: filter.where,
+        way: ways.selectedIndex > 0 ? ways.value : null,
+        from: way.needsPosition && position.value ? position.value : null,
+      });
     fill(rows, feed(way, filter, position.value, choose));
     fill(chosen, note('Choose a message to see all of it.'));
   }

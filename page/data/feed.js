@@ -5,18 +5,22 @@ import { events } from '../lib/api.js';
 import { arrowsAmong, fill, h, patch } from '../lib/dom.js';
 import { problem } from '../lib/live.js';
 import { button, protocol } from '../lib/parts.js';
-import { bytes, clock, count, number, UNKNOWN } from '../lib/words.js';
+import { bytes, clock, count, number } from '../lib/words.js';
 import { PAGE } from './sources.js';
 
 /** Of a tail. However quick the topic, the page draws so many rows at most, and only so often. */
 const KEPT = 200;
 const DRAW_MS = 200;
 
-const keyOf = (message) => message.key ?? message.name ?? message.routing_key ?? UNKNOWN;
+/** A row shows so many characters of a key or a value. Choosing it shows all. */
+const GLIMPSE = 120;
+
+const shortened = (text) => (text.length > GLIMPSE ? `${text.slice(0, GLIMPSE)}…` : text);
+const keyOf = ({ key }) => (key == null ? h('small', 'no key') : shortened(key));
 function glimpseOf({ value, value_encoding, value_bytes, decoded }) {
-  if (decoded?.json) return decoded.json.slice(0, 200);
+  if (decoded?.json) return shortened(decoded.json);
   if (value == null) return h('small', 'no value');
-  return value_encoding === 'base64' ? h('small', `${bytes(value_bytes)}, binary`) : value.slice(0, 200);
+  return value_encoding === 'base64' ? h('small', `${bytes(value_bytes)}, binary`) : shortened(value);
 }
 
 /** It reads for as long as it is in the document. `onChoice(message)`: somebody wants to see one in full. */
@@ -31,13 +35,13 @@ export function feed(way, filter, position, onChoice) {
       'div.rows',
       h(
         'table',
-        h('thead', h('tr', h('th.time', 'Time'), h('th.by.minor', 'By'), h('th.key', 'Key'), h('th', 'Value'))),
+        h('thead', h('tr', h('th.time', 'Time'), h('th.by', 'By'), h('th.key', 'Key'), h('th', 'Value'))),
         rows,
       ),
     ),
     status,
   );
-  const tail = { isOpen: false, isPaused: false, waiting: [], unseen: 0, dropped: 0 };
+  const tail = { isOpen: false, isPaused: false, waiting: [], unseen: 0, dropped: 0, kept: KEPT, next: null };
 
   function rowOf(message) {
     const choose = () => {
@@ -50,7 +54,7 @@ export function feed(way, filter, position, onChoice) {
       'tr',
       { onclick: () => row.querySelector('button').focus() },
       h('td.time', h('button', { onfocus: choose }, clock(message.timestamp))),
-      h('td.by.minor', protocol(message.protocol)),
+      h('td.by', protocol(message.protocol)),
       h('td.key', keyOf(message)),
       h('td.value', glimpseOf(message)),
     );
@@ -87,6 +91,7 @@ export function feed(way, filter, position, onChoice) {
   async function follow() {
     const page = await way.read?.(filter, ending.signal);
     fill(rows, page?.messages.map(rowOf).reverse());
+    if (way.readsOn && !page.isLast) tail.next = page.next;
     const [url, query] = way.tail(page);
     for await (const [name, value] of events(url, { ...query, ...filter }, ending.signal)) {
       if (name === 'ready') tail.isOpen = true;
@@ -97,10 +102,19 @@ export function feed(way, filter, position, onChoice) {
     }
   }
 
+  async function loadMore() {
+    const after = tail.next;
+    tail.next = null;
+    const page = await way.read({ ...filter, after }, ending.signal);
+    tail.kept = Math.max(tail.kept, rows.children.length) + page.messages.length;
+    rows.append(...page.messages.map(rowOf));
+    if (!page.isLast) tail.next = page.next;
+  }
+
   function drawTail() {
     if (!tail.isPaused) {
       rows.prepend(...tail.waiting.splice(0).map(rowOf).reverse());
-      while (rows.children.length > KEPT) rows.lastChild.remove();
+      while (rows.children.length > tail.kept) rows.lastChild.remove();
       tail.unseen = 0;
     }
     const word = tail.isPaused
@@ -114,11 +128,13 @@ export function feed(way, filter, position, onChoice) {
         { class: !tail.isPaused && 'good' },
         word,
         tail.dropped > 0 && `; ${number(tail.dropped)} came too fast to be shown`,
+        tail.next != null && '; more are retained',
       ),
       button(tail.isPaused ? 'Resume' : 'Pause', () => {
         tail.isPaused = !tail.isPaused;
         drawTail();
       }),
+      tail.next != null && button('Load more', () => loadMore().catch(fail)),
     );
   }
 

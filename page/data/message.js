@@ -81,7 +81,7 @@ const origin = (message) =>
     'Protocol': protocol(message.protocol),
     Time: moment(message.timestamp),
     'MQTT topic': message.name,
-    Key: message.key !== message.name && encoded(message.key, message.key_encoding),
+    Key: message.key == null ? h('small', 'none') : message.key !== message.name && encoded(message.key, message.key_encoding),
     QoS: message.qos,
     Retained: message.retain && 'yes',
     Exchange: message.exchange === '' ? 'the default' : message.exchange,

@@ -10,14 +10,14 @@ const skippedText = (skipped) =>
   `${count(skipped, 'message')} skipped: not a dead letter, or its queue is missing or full.`;
 
 export function redrive({ vhost, name }, message) {
-  const request = async ({ to }, dry_run) =>
-    post(path`api/v1/queues/${vhost}/${name}/redrive`, { ids: message && [message.id], to: to || undefined, dry_run });
+  const request = async ({ to }, more) =>
+    post(path`api/v1/queues/${vhost}/${name}/redrive`, { ids: message && [message.id], to: to || undefined, ...more });
   return ask({
     title: message ? 'Redrive this message' : `Redrive all of ${name}`,
     fields: field('To the queue', 'to', { placeholder: 'the original queue of each' }),
     async preview(values) {
-      const { to, skipped, more } = await request(values, true);
-      return [
+      const { moved, to, skipped, more, until } = await request(values, { dry_run: true });
+      const shown = [
         table(
           [
             ['Back to', ([queue]) => queue],
@@ -27,17 +27,17 @@ export function redrive({ vhost, name }, message) {
           'Nothing would be moved.',
         ),
         skipped > 0 && note(skippedText(skipped)),
-        more && note('There are more than were counted.'),
+        more && note('There are more than were counted. They stay.'),
       ];
+      return { shown, plan: moved > 0 && { until: until || undefined, limit: moved } };
     },
     verb: 'Redrive',
-    // One round only: what fails again comes back here, and a loop would never end.
-    async run(values) {
-      const { moved, skipped, more } = await request(values, false);
+    async run(values, plan) {
+      const { moved, skipped, more } = await request(values, plan);
       return [
         `Moved ${count(moved, 'message')}.`,
         skipped > 0 && skippedText(skipped),
-        more && 'Timed out. Redrive again for the rest.',
+        more && moved < plan.limit && 'Timed out. Redrive again for the rest.',
       ]
         .filter(Boolean)
         .join(' ');

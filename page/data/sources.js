@@ -3,10 +3,11 @@
 // Topics, MQTT names and queues, made alike for the browser. Each has `ways` to be read, and a way has either or both:
 //   read(query, signal)   answers a page `{ messages, next, isLast }`
 //   tail(page)            gives the path and the query of the stream that goes on behind it
-import { addressOf } from '../lib/address.js';
+// With `readsOn`, further pages are no part of that stream, and can be loaded beside it.
 import { get, path } from '../lib/api.js';
 import { positionOf } from '../lib/position.js';
-import { publishToExchange, publishToMqtt, publishToTopic } from './publish.js';
+import { session } from '../lib/session.js';
+import { publishRecordAgain, publishToExchange, publishToMqtt, publishToTopic } from './publish.js';
 
 export const PAGE = 50;
 /** How far back a filter looks in each partition for the newest that match. */
@@ -22,7 +23,6 @@ function topicSource(name) {
   const readFrom = (position) => (query, signal, said) =>
     readPage(url('messages'), { from: query.after ? null : position(query, said), ...query }, signal);
   return {
-    address: addressOf('data', { topic: name }),
     title: name,
     kind: 'topic',
     details: ['topics', { name }],
@@ -40,7 +40,6 @@ function topicSource(name) {
 }
 
 const mqttSource = (name) => ({
-  address: addressOf('data', { mqtt: name }),
   title: name === '#' ? 'MQTT and topics' : name,
   kind: name === '#' ? 'without AMQP queues, which have their own views' : 'MQTT',
   ways: {
@@ -48,32 +47,45 @@ const mqttSource = (name) => ({
       title: 'Retained and live',
       read: (query, signal) => readPage('api/v1/mqtt/retained', { name, ...query }, signal),
       tail: () => ['api/v1/mqtt/tail', { name }],
+      readsOn: true,
     },
     retained: {
       title: 'Retained',
       read: (query, signal) => readPage('api/v1/mqtt/retained', { name, ...query }, signal),
     },
   },
-  publish: (like) => publishToMqtt(like?.name ?? name.replace(/[#+].*/, ''), like),
+  publish: (like) =>
+    like?.protocol === 'kafka' && like.topic
+      ? publishRecordAgain(like)
+      : publishToMqtt(like?.name ?? name.replace(/[#+].*/, ''), like),
 });
 
-function queueSource(name, vhost) {
+async function queueSource(name, vhost) {
   const url = (end) => path`api/v1/queues/${vhost}/${name}/${end}`;
+  const { topic } = await get(path`api/queues/${vhost}/${name}`);
+  const ways = {
+    waiting: { title: 'Waiting', read: (query, signal) => readPage(url('messages'), query, signal) },
+    arriving: { title: 'Arriving, live', tail: () => [url('tail')] },
+  };
+  // A stream keeps its messages in a topic, which a tenant knows without its prefix.
+  const stream = topic && topicSource(session.tenant ? topic.slice(session.tenant.length + 1) : topic);
   return {
-    address: addressOf('data', { queue: name, vhost }),
     title: name,
-    kind: 'queue',
+    kind: stream ? 'stream' : 'queue',
     details: ['queues', { name, vhost }],
-    queue: { name, vhost },
-    ways: {
-      waiting: { title: 'Waiting', read: (query, signal) => readPage(url('messages'), query, signal) },
-      arriving: { title: 'Arriving, live', tail: () => [url('tail')] },
-    },
-    publish: (like) => publishToExchange({ name: 'amq.default', vhost }, name, like),
+    queue: !stream && { name, vhost },
+    ways: stream ? stream.ways : ways,
+    publish: (like) =>
+      stream && like && !like.encoded_properties
+        ? stream.publish(like)
+        : publishToExchange({ name: 'amq.default', vhost }, name, like),
   };
 }
 
-export function sourceAt({ topic, queue, vhost = '/', mqtt = '#' }) {
+/** The values of an address that choose the source. */
+export const placeOf = ({ topic, queue, vhost = '/', mqtt = '#' }) => (topic ? { topic } : queue ? { queue, vhost } : { mqtt });
+
+export async function sourceAt({ topic, queue, vhost, mqtt }) {
   if (topic) return topicSource(topic);
   return queue ? queueSource(queue, vhost) : mqttSource(mqtt);
 }

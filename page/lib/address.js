@@ -11,6 +11,12 @@ export function go(section, values) {
   location.hash = addressOf(section, values);
 }
 
+/** Adds these values to the address, without drawing the view again. */
+export function remember(values) {
+  const now = currentAddress();
+  history.replaceState(null, '', addressOf(now.section, { ...now.values, ...values }));
+}
+
 export function currentAddress() {
   const [section, query] = location.hash.slice(2).split('?');
   return { section, values: Object.fromEntries(new URLSearchParams(query)) };

@@ -8,7 +8,8 @@ export class Problem extends Error {
     const { detail, reason, message, error, hint } = said;
     super(detail ?? reason ?? message ?? error?.message ?? `The broker has answered with ${status}.`);
     this.status = status;
-    this.hint = hint;
+    // Those that name a request are for programs.
+    this.hint = /\b(GET|PUT|POST|PATCH|DELETE|curl)\b|\/api\/|%2F|^set '|^omit /.test(hint) ? undefined : hint;
     this.said = said;
   }
 }
@@ -38,7 +39,30 @@ async function send(method, url, { body, headers, signal } = {}) {
   }).catch(silence);
   if (response.ok) return response;
   if (response.status === 401 && !url.endsWith('/session')) dispatchEvent(new Event('loggedout'));
-  throw new Problem(response.status, await response.json().catch(() => ({})));
+  throw new Problem(response.status, inOwnWords(await response.json().catch(() => ({})), url, response.status));
+}
+
+const NOUNS = {
+  queues: 'queue',
+  exchanges: 'exchange',
+  policies: 'policy',
+  'operator-policies': 'operator policy',
+  vhosts: 'virtual host',
+  subjects: 'subject',
+};
+
+/** RabbitMQ's routes say only "Not Found", and a failed condition is worded for programs. */
+function inOwnWords(said, url, status) {
+  const [, things, first, second] = url.match(/^(?:api\/)?([\w-]+)\/([^/?]+)(?:\/([^/?]+))?/) ?? [];
+  const isInVhost = second && things !== 'subjects' && things !== 'vhosts';
+  const [name, vhost] = (isInVhost ? [second, first] : [first]).map((each) => decodeURIComponent(each ?? ''));
+  const thing = `${NOUNS[things]} '${name}'${vhost && vhost !== '/' ? ` in ${vhost}` : ''}`;
+  const words = `${said.detail ?? said.reason ?? said.message}`;
+  if (status === 412 && /exists already/.test(words)) return { code: 'exists', detail: `The ${thing} exists already.` };
+  if (status === 412 && /the resource/.test(words))
+    return { detail: 'Somebody has changed or deleted it meanwhile. Cancel, and begin again.' };
+  if (words !== 'Not Found') return said;
+  return NOUNS[things] ? { code: `unknown_${things}`, detail: `There is no ${thing}.` } : { detail: 'It does not exist.' };
 }
 
 function silence() {
@@ -54,6 +78,16 @@ export const get = (url, query, signal) => call('GET', url + queryOf(query), { s
 export const post = (url, body = {}) => call('POST', url, { body });
 export const put = (url, body) => call('PUT', url, { body });
 export const change = (url, body) => call('PATCH', url, { body });
+/** It is refused if one of that name exists. */
+export const create = (url, body, method = 'PUT') => call(method, url, { body, headers: { 'If-None-Match': '*' } });
+
+/** Returns what is there now as `current`, and `save(method, body)`, which is refused once that has changed. */
+export async function checkOut(url) {
+  const response = await send('GET', url);
+  const headers = { 'If-Match': response.headers.get('ETag') };
+  return { current: await response.json(), save: (method, body) => call(method, url, { body, headers }) };
+}
+
 export const remove = (url, query) => call('DELETE', url + queryOf(query));
 
 /** The `[name, value]` of each server-sent event. EventSource would not say why a stream is refused. */

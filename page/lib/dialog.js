@@ -27,22 +27,6 @@ export const checkbox = (label, name, checked) =>
   h('label.check', h('input', { type: 'checkbox', name, checked }), label);
 export const choicesOf = (...words) => Object.fromEntries(words.map((word) => [word, word]));
 
-/** The `[name, value]` of each line "name=value". */
-export const pairsIn = (text) =>
-  text
-    .split('\n')
-    .filter((line) => line.trim())
-    .map((line) => line.match(/^([^=]*)=?(.*)$/s).slice(1));
-
-/** AMQP's arguments have types: what reads as a whole number or a truth value is one. */
-export const argumentsIn = (text) =>
-  Object.fromEntries(
-    pairsIn(text).map(([name, value]) => [
-      name.trim(),
-      /^(-?[1-9]\d*|0|true|false)$/.test(value) ? JSON.parse(value) : value,
-    ]),
-  );
-
 /** A form whose `run(values)` cannot be started twice, and whose failure is shown in it. */
 export function form(run, ...content) {
   const trouble = h('div');
@@ -71,19 +55,26 @@ export function openDialog(label, content) {
 }
 
 /**
- * `run(values)` makes the change, and returns a sentence that says what was done. With `preview(values)`, which returns
- * what would happen, nothing can be run but what has been shown. The promise is kept when the change is made.
- * @param {{ title: string, text?: unknown, fields?: unknown, preview?: (values: any) => Promise<unknown>, verb: string,
- *   isDestructive?: boolean, run: (values: any) => Promise<string> }} how
+ * `run(values, plan)` makes the change, and returns a sentence that says what was done. `preview(values)` returns
+ * `{ shown, plan }`: what would happen, and what `run` needs to do exactly that. Without a plan nothing can be run.
+ * The promise is kept when the change is made.
+ * @param {{ title: string, text?: unknown, fields?: unknown, verb: string, isDestructive?: boolean,
+ *   preview?: (values: any) => Promise<{ shown: unknown, plan?: unknown }>,
+ *   run: (values: any, plan?: any) => Promise<string> }} how
  */
 export function ask({ title, text, fields, preview, verb, isDestructive, run }) {
   const outlook = h('div.preview', { 'aria-live': 'polite', tabindex: 0 });
   const confirm = h('button', { class: isDestructive ? 'danger' : 'primary' }, verb);
-  let whenMade;
+  let whenMade, previews;
   const made = new Promise((resolve) => (whenMade = resolve));
   const questions = form(
     async (values) => {
-      tell(await run(values));
+      try {
+        tell(await run(values, previews?.plan));
+      } catch (error) {
+        previews?.renew(); // It may be out of date, or done in part.
+        throw error;
+      }
       dialog.close();
       refreshAll();
       whenMade();
@@ -99,30 +90,61 @@ export function ask({ title, text, fields, preview, verb, isDestructive, run }) 
     ),
   );
   const dialog = openDialog(title, questions);
-  if (preview) keepPreviewing(preview, questions, outlook, confirm);
+  if (preview) previews = keepPreviewing(preview, questions, outlook, confirm);
   return made;
 }
 
+/** Returns the `plan` of the preview that is on the screen, and `renew()`. */
 function keepPreviewing(preview, questions, outlook, confirm) {
   let edits = 0;
-  async function look() {
+  const lookSoon = settled(async () => {
     const edit = edits;
-    const [shown, isFit] = await preview(questions.values()).then(
-      (it) => [it, true],
-      (error) => [problem(error), false],
-    );
+    const { shown, plan } = await preview(questions.values()).catch((error) => ({ shown: problem(error) }));
     if (edit !== edits) return;
     fill(outlook, shown);
-    confirm.disabled = !isFit;
-  }
-  const lookSoon = settled(look);
-  questions.oninput = () => {
-    ++edits;
-    confirm.disabled = true;
-    lookSoon();
+    previews.plan = plan;
+    confirm.disabled = !plan;
+  });
+  const previews = {
+    renew() {
+      ++edits;
+      confirm.disabled = true;
+      lookSoon();
+    },
   };
-  confirm.disabled = true;
-  look();
+  questions.oninput = previews.renew;
+  previews.renew();
+  return previews;
+}
+
+/** Calls `open(await loading)`, or shows why that is not possible. */
+export const withLoaded = (loading, open) =>
+  loading.then(open, (error) => {
+    const close = button('Close', () => dialog.close());
+    const dialog = openDialog('Problem', h('div.stack', problem(error), h('div.actions', close)));
+  });
+
+/**
+ * Changes one setting. `save(text)` gets null for the default, and is not called if nothing was edited.
+ * @param {{ setting: string, value: string, text?: string, save: (text: ?string) => Promise<unknown> }} how
+ */
+export function askToSet({ setting, value, text, save }) {
+  const isSecret = value === '(secret)';
+  const input = isSecret
+    ? field('New value', 'text', { type: 'password', autocomplete: 'new-password', help: 'Empty: it stays.' })
+    : field('Value', 'text', { value, rows: value.includes('\n') ? 6 : null });
+  const before = input.querySelector('[name]').value;
+  return ask({
+    title: `Change ${setting}`,
+    text,
+    fields: [input, checkbox('Use the default instead', 'isDefault')],
+    verb: 'Change',
+    async run(values) {
+      if (!values.isDefault && values.text.replaceAll('\r\n', '\n') === before) return 'Nothing was changed.';
+      await save(values.isDefault ? null : values.text);
+      return `Changed ${setting}.`;
+    },
+  });
 }
 
 /** For what cannot be taken back. */

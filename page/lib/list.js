@@ -4,16 +4,17 @@
 import { h, settled } from './dom.js';
 import { live } from './live.js';
 import { button, searchField, select, table } from './parts.js';
-import { number } from './words.js';
+import { contains, number } from './words.js';
 
 const PAGE = 50;
 
 /**
  * `load({ search, sort, after, limit })` answers `{ [things]: rows, total, next }`.
  * `called` is what users call the rows, where that differs from `things`.
- * `shape` is that of `table`, `orders` is `{ sort: title }`; `title` and `aside` are those of a `panel`.
- * @param {{ things: string, called?: string, load: (query: any) => Promise<any>, shape: unknown[], whenEmpty?: unknown,
- *   orders?: object, title?: string, aside?: unknown }} how
+ * `shape` is that of `table`, or a function of the answer that returns it.
+ * `orders` is `{ sort: title }`; `title` and `aside` are those of a `panel`.
+ * @param {{ things: string, called?: string, load: (query: any) => Promise<any>, shape: unknown[] | Function,
+ *   whenEmpty?: unknown, orders?: object, title?: string, aside?: unknown }} how
  */
 export function list({ things, called = things, load, shape, whenEmpty, orders, title, aside }) {
   let cursors = []; // of the pages that led here
@@ -46,10 +47,11 @@ export function list({ things, called = things, load, shape, whenEmpty, orders, 
     );
   }
 
+  const shapeOf = (page) => (typeof shape === 'function' ? shape(page) : shape);
   const rows = live(
     () => load({ search: search.value, sort: order?.value, after: cursors.at(-1), limit: PAGE }),
     (page) => [
-      table(shape, page[things], search.value ? `No ${called} have “${search.value}” in their name.` : whenEmpty),
+      table(shapeOf(page), page[things], search.value ? `No ${called} have “${search.value}” in their name.` : whenEmpty),
       pager(page),
     ],
   );
@@ -65,7 +67,8 @@ export function list({ things, called = things, load, shape, whenEmpty, orders, 
 export const pagedHere =
   (things, loadAll) =>
   async ({ search, after = 0, limit }) => {
-    const found = (await loadAll())[things].filter((row) => Object.values(row).join(' ').includes(search));
+    const all = await loadAll();
+    const found = all[things].filter((row) => contains(Object.values(row).join(' '), search));
     const end = after + limit;
-    return { [things]: found.slice(after, end), total: found.length, next: end < found.length ? end : null };
+    return { ...all, [things]: found.slice(after, end), total: found.length, next: end < found.length ? end : null };
   };

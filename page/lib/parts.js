@@ -3,6 +3,7 @@
 // What all views are made of.
 import { addressOf, link } from './address.js';
 import { h } from './dom.js';
+import { fitted } from './fitted.js';
 import { session } from './session.js';
 import { PROTOCOLS, UNKNOWN } from './words.js';
 
@@ -18,7 +19,7 @@ export const panel = (title, aside, ...content) =>
 export const columns = (...panels) => h('div.columns', panels);
 export const note = (...text) => h('p.note', text);
 export const code = (text) => h('code', text);
-export const protocol = (name) => h('span.protocol', { class: name }, PROTOCOLS[name] ?? UNKNOWN);
+export const protocol = (name) => h('span.protocol', { class: name }, PROTOCOLS[name] ?? name ?? UNKNOWN);
 
 /** `tone` is good, warn, bad or none. */
 export const state = (text, tone) => h('span.state', { class: tone }, text);
@@ -60,32 +61,19 @@ export const facts = (all) =>
 export const asTexts = (values = {}) =>
   Object.entries(values).map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]);
 
-/**
- * A column is `[title, cell(row), classes]`. Classes: `figure` (narrow, to the right), `narrow`, `buttons`, and `minor` for
- * what a small screen does without. Widths never depend on what is in the cells, so nothing jumps.
- */
+/** A line for each, in which a text has quotes: 2 does not match "2". */
+export const typedLines = (values = {}) =>
+  Object.entries(values).map(([name, value]) => h('div', `${name}=${JSON.stringify(value)}`));
+
+/** A column is `[title, cell(row), class]`, where the class is `figure` (to the right), `narrow`, `prose` or `buttons`. */
 export function table(shape, rows, whenEmpty) {
   if (rows.length === 0) return typeof whenEmpty === 'function' ? whenEmpty() : note(whenEmpty);
   const shown = shape.filter(Boolean);
-  return h(
-    'table',
-    h(
-      'thead',
-      h(
-        'tr',
-        shown.map(([title, , classes]) => h('th', { class: classes }, h('span', title))),
-      ),
-    ),
-    h(
-      'tbody',
-      rows.map((row) =>
-        h(
-          'tr',
-          shown.map(([, cell, classes]) => h('td', { class: classes }, cell(row) ?? UNKNOWN)),
-        ),
-      ),
-    ),
-  );
+  const cellsOf = (row) =>
+    shown.map(([title, cell, kind]) => h('td', { class: kind, 'data-title': title }, cell(row) ?? UNKNOWN));
+  const titles = shown.map(([title, , kind]) => h('th', { class: kind }, h('span', title)));
+  const body = rows.map((row) => h('tr', cellsOf(row)));
+  return fitted(h('table', h('thead', h('tr', titles)), h('tbody', body)));
 }
 
 export function select(label, choices, onchange) {

@@ -11,7 +11,10 @@ let latest;
 async function measure() {
   const overview = await get('api/v1/overview');
   for (const [name, it] of Object.entries(overview.protocols))
-    it.rates = { in: speedOf(`${name} in`, it.messages_in), out: speedOf(`${name} out`, it.messages_out) };
+    it.rates = {
+      in: speedOf(`${name} in`, it.messages_in, overview),
+      out: speedOf(`${name} out`, it.messages_out, overview),
+    };
   return (latest = overview);
 }
 

@@ -9,15 +9,19 @@ export const session = {};
 export async function findSession() {
   // A refusal takes an old cookie away, and this broker may need none.
   const ask = () => get('api/v1/session');
-  const { user, roles, login_needed, may } = await ask().catch(ask);
+  const { user, tenant, roles, login_needed, authentication, may } = await ask().catch(ask);
   Object.assign(session, {
     user,
+    tenant,
     needsLogin: login_needed,
+    authentication,
     isAnonymous: user === 'ANONYMOUS',
     administers: may.administer,
+    administersUsers: may.administer || may.administer_tenant,
+    seesUsers: may.describe_cluster || may.administer_tenant,
     seesCluster: may.describe_cluster,
     // Rules may let anybody else change some topics or queues.
-    isReader: !may.administer && roles.includes('monitoring'),
+    isReader: !may.administer && !may.administer_tenant && roles.includes('monitoring'),
   });
 }
 

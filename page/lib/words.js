@@ -14,9 +14,12 @@ export const brief = ifKnown((value) =>
 );
 export const rate = ifKnown(rounded);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
+/** Returns null if any of them is not known. */
+export const sumOf = (values) => (values.includes(null) ? null : values.reduce((sum, each) => sum + each, 0));
 export const yesNo = ifKnown((value) => (value ? 'yes' : 'no'));
+export const contains = (text, part) => text.toLowerCase().includes(part.toLowerCase());
 export const sentence = (text) =>
-  text.replace(/^(the|there|this|a|no|node|it|expected)\b/, (word) => word[0].toUpperCase() + word.slice(1));
+  text.replace(/^(the|there|this|a|no|node|it|expected|too|one|partition)\b/, (word) => word[0].toUpperCase() + word.slice(1));
 
 export const bytes = ifKnown((value) => {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];

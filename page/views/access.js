@@ -1,11 +1,11 @@
 // Braid, Apache-2.0.
 //
 // Users, rules, and what they come to.
-import { change, get, path, post, remove } from '../lib/api.js';
-import { ask, askToDestroy, choicesOf, field, form } from '../lib/dialog.js';
+import { checkOut, get, path, post, remove } from '../lib/api.js';
+import { ask, askToDestroy, checkbox, choicesOf, field, form, withLoaded } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
 import { list } from '../lib/list.js';
-import { adminAction, code, heading, note, panel, state, tabs } from '../lib/parts.js';
+import { button, code, heading, note, panel, state, tabs } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 import { sentence } from '../lib/words.js';
 
@@ -24,8 +24,10 @@ const VERBS = choicesOf(
 );
 const RESOURCES = 'topic:orders*, group:billing, mqtt:sensors/#, queue:jobs, exchange:events, cluster';
 
-/** Without a `user`: a new one. */
-const editUser = (user) =>
+const userAction = (...how) => session.administersUsers && button(...how);
+
+/** Without a user that is checked out: a new one. */
+const editUser = ({ current: user, save } = {}) =>
   ask({
     title: user ? `Change ${user.name}` : 'New user',
     fields: [
@@ -39,10 +41,11 @@ const editUser = (user) =>
         value: user?.roles.join(', '),
         help: 'administrator has full access, and monitoring is read-only. ACLs can name other roles.',
       }),
-      field('Tenant', 'tenant', { value: user?.tenant }),
+      session.administers && field('Tenant', 'tenant', { value: user?.tenant }),
+      checkbox('Disabled: cannot log in', 'disabled', user?.disabled),
     ],
     verb: user ? 'Change' : 'Create',
-    async run({ name = user.name, password, roles, tenant }) {
+    async run({ name = user.name, password, roles, tenant = session.tenant, disabled }) {
       const said = {
         password: password || undefined,
         roles: roles
@@ -50,11 +53,14 @@ const editUser = (user) =>
           .map((role) => role.trim())
           .filter(Boolean),
         tenant,
+        disabled: Boolean(disabled),
       };
-      await (user ? change(path`api/v1/users/${name}`, said) : post('api/v1/users', { name, ...said }));
+      await (user ? save('PATCH', said) : post('api/v1/users', { name, ...said }));
       return `${user ? 'Changed' : 'Created'} ${name}.`;
     },
   });
+
+const changeUser = ({ name }) => withLoaded(checkOut(path`api/v1/users/${name}`), editUser);
 
 const deleteUser = ({ name }) =>
   askToDestroy('Delete', name, 'The ACLs of this user are deleted too.', async () => {
@@ -86,16 +92,16 @@ const users = () =>
     load: (query) => get('api/v1/users', query),
     shape: [
       ['Name', ({ name }) => name],
+      ['State', ({ disabled }) => (disabled ? state('disabled', 'warn') : state('active', 'good')), 'narrow'],
       ['Roles', ({ roles }) => roles.join(', ') || null],
-      ['Tenant', ({ tenant }) => tenant || null, 'narrow minor'],
+      ['Tenant', ({ tenant }) => tenant || null, 'narrow'],
       [
         'Authentication',
         ({ password, token }) =>
           [password !== 'none' && 'password', token && 'token'].filter(Boolean).join(', ') || null,
-        'minor',
       ],
-      session.administers && ['Change', (user) => adminAction('Change', () => editUser(user), 'quiet'), 'buttons'],
-      session.administers && ['Delete', (user) => adminAction('Delete', () => deleteUser(user), 'quiet'), 'buttons'],
+      session.administersUsers && ['Change', (user) => userAction('Change', () => changeUser(user), 'quiet'), 'buttons'],
+      session.administersUsers && ['Delete', (user) => userAction('Delete', () => deleteUser(user), 'quiet'), 'buttons'],
     ],
     whenEmpty: 'There are no users.',
   });
@@ -112,8 +118,8 @@ const rules = () =>
       ['Who', ({ subject }) => subject],
       ['May', ({ effect, verb }) => (effect === 'allow' ? state(verb, 'good') : state(`not ${verb}`, 'bad'))],
       ['Resource', ({ resource }) => code(resource)],
-      ['Only', (rule) => limitsOf(rule) || null, 'minor'],
-      session.administers && ['Remove', (rule) => adminAction('Remove', () => removeRule(rule), 'quiet'), 'buttons'],
+      ['Only', (rule) => limitsOf(rule) || null],
+      session.administersUsers && ['Remove', (rule) => userAction('Remove', () => removeRule(rule), 'quiet'), 'buttons'],
     ],
     whenEmpty: 'There are no ACLs. Anything that no ACL allows is denied, except to administrators.',
   });
@@ -142,16 +148,22 @@ function question() {
   );
 }
 
+const WITHOUT_LOGIN = {
+  off: 'Authentication is off, so ACLs are not enforced. See the setting security.authentication.',
+  optional:
+    'Clients need not log in, because all listeners are local. ACLs apply to those that name a user. ' +
+    'The others may do whatever no ACL denies to everybody.',
+};
+
 export const access = ({ view }) => [
   heading(
     'Access',
     'One set of users and ACLs for all protocols.',
     view === 'rules'
-      ? adminAction('New ACL', addRule, 'primary')
-      : adminAction('New user', () => editUser(), 'primary'),
+      ? userAction('New ACL', addRule, 'primary')
+      : userAction('New user', () => editUser(), 'primary'),
   ),
-  !session.needsLogin &&
-    note('Authentication is off, so ACLs are not enforced. See the setting security.authentication.'),
+  session.authentication !== 'required' && note(WITHOUT_LOGIN[session.authentication]),
   tabs('access', { '': 'Users', rules: 'ACLs' }, view),
   view === 'rules' ? rules() : users(),
   question(),

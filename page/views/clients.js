@@ -69,6 +69,7 @@ const oneClient = (id) =>
           facts({
             Protocol: `${PROTOCOLS[client.protocol]} ${client.version ?? ''}`,
             Address: client.peer,
+            Node: client.node,
             Encrypted: yesNo(client.encrypted),
             User: client.user,
             Tenant: client.tenant || null,
@@ -89,7 +90,7 @@ const oneClient = (id) =>
             [
               ['Link', (sender) => sender.link],
               ['To', ({ address }) => (address ? code(address) : 'where each message says')],
-              ['Credit', ({ credit }) => number(credit), 'figure minor'],
+              ['Credit', ({ credit }) => number(credit), 'figure'],
             ],
             client.sends,
           ),
@@ -140,10 +141,11 @@ const allClients = () =>
     shape: [
       ['Client', clientLink],
       ['Protocol', (client) => protocol(client.protocol), 'narrow'],
-      ['User', ({ user }) => user, 'minor'],
-      ['Address', ({ peer }) => peer, 'minor'],
-      ['Waiting', ({ waiting }) => number(waiting), 'figure minor'],
-      ['Connected', ({ connected_at }) => ago(connected_at), 'figure minor'],
+      ['User', ({ user }) => user],
+      ['Address', ({ peer }) => peer],
+      ['Node', ({ node }) => node, 'figure'],
+      ['Waiting', ({ waiting }) => number(waiting), 'figure'],
+      ['Connected', ({ connected_at }) => ago(connected_at), 'figure'],
     ],
     whenEmpty: howToConnect('Nobody is connected.', 'mqtt', 'kafka', 'amqp'),
   });
@@ -154,10 +156,10 @@ const allSessions = () =>
     load: (query) => get('api/v1/sessions', query),
     shape: [
       ['Client', ({ client_id, tenant }) => link(client_id, 'clients', { session: client_id, tenant })],
-      ['State', presence, 'minor'],
-      ['Subscriptions', ({ subscriptions }) => number(subscriptions), 'figure minor'],
+      ['State', presence],
+      ['Subscriptions', ({ subscriptions }) => number(subscriptions), 'figure'],
       ['Waiting', ({ waiting }) => number(waiting), 'figure'],
-      ['Expiry', expiry, 'figure minor'],
+      ['Expiry', expiry, 'figure'],
     ],
     whenEmpty: howToConnect('There are no persistent MQTT sessions.', 'session'),
   });

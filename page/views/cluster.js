@@ -9,20 +9,57 @@ import { busiestHistory, readHistory } from '../lib/history.js';
 import { live } from '../lib/live.js';
 import { adminAction, code, figures, heading, note, panel, state, table } from '../lib/parts.js';
 import { session } from '../lib/session.js';
-import { bytes, number, PROTOCOLS, rate } from '../lib/words.js';
+import { bytes, count, number, PROTOCOLS, rate, sentence } from '../lib/words.js';
 import { problemBox } from './problems.js';
 import { objectStores } from './storage.js';
 
-const removeNode = ({ id }) =>
-  askToDestroy('Remove', `node ${id}`, 'It can rejoin only as a new node, with an empty data directory.', async () => {
-    await remove(path`api/v1/nodes/${id}`);
-    return `Removed node ${id}.`;
-  });
+const isVoter = ({ role }) => role === 'leader' || role === 'voter';
+const isServing = ({ state: word, drain }) => word === 'up' && drain === 'no';
 
-const drain = ({ id }) =>
+/** How many more of these nodes may fail, if the catalog has so many voters. */
+const failuresSurvived = (nodes, voters) =>
+  Math.max(0, Math.min(voters, nodes.length) - (Math.floor(voters / 2) + 1));
+
+function marginOf(nodes) {
+  const voters = nodes.filter(isVoter);
+  return failuresSurvived(voters.filter(isServing), voters.length);
+}
+
+/** Says what is left if that node goes. Three nodes vote, and five from five nodes on. */
+function consequence(nodes, id, isRemoved) {
+  const others = nodes.filter((each) => each.id !== id && each.roles.includes('meta'));
+  const voters = isRemoved ? (others.length >= 5 ? 5 : Math.min(others.length, 3)) : nodes.filter(isVoter).length;
+  const serving = others.filter(isServing);
+  if (2 * serving.length <= voters)
+    return isRemoved
+      ? 'The nodes that remain in service are no majority.'
+      : 'The drain cannot finish, because the nodes that remain in service are no majority.';
+  const margin = failuresSurvived(serving, voters);
+  return `Without it, the cluster survives ${margin === 0 ? 'no failure of a node' : count(margin, 'failed node')}.`;
+}
+
+const removeNode = ({ id }, nodes) =>
+  askToDestroy(
+    'Remove',
+    `node ${id}`,
+    [
+      'Its clients are disconnected. It can rejoin only as a new node, with an empty data directory. ',
+      h('b', consequence(nodes, id, true)),
+    ],
+    async () => {
+      await remove(path`api/v1/nodes/${id}`);
+      return `Removed node ${id}.`;
+    },
+  );
+
+const drain = ({ id }, nodes) =>
   ask({
     title: `Drain node ${id}?`,
-    text: 'Its leadership and replicas move to the other nodes, so that it can be stopped.',
+    text: [
+      'Its MQTT and AMQP clients are disconnected, and it accepts no new ones. It hands over its leadership, and its ',
+      'replicas if another node can take them, so that it can be stopped. ',
+      h('b', consequence(nodes, id, false)),
+    ],
     verb: 'Drain',
     run: () => put(path`api/v1/nodes/${id}/drain`, {}).then(() => `Draining node ${id}.`),
   });
@@ -34,9 +71,9 @@ const undrain = ({ id }) =>
     run: () => remove(path`api/v1/nodes/${id}/drain`).then(() => `Node ${id} is back in service.`),
   });
 
-const drainButton = (node) =>
+const drainButton = (node, nodes) =>
   node.drain === 'no'
-    ? adminAction('Drain', () => drain(node), 'quiet')
+    ? adminAction('Drain', () => drain(node, nodes), 'quiet')
     : adminAction('Undrain', () => undrain(node), 'quiet');
 
 function stateOf(node) {
@@ -49,7 +86,7 @@ const SHOWN_MOVES = 20;
 async function load() {
   const [cluster, history] = await Promise.all([
     get('api/v1/cluster'),
-    readHistory({ scope: 'nodes', seconds: 130, limit: 200 }),
+    readHistory({ scope: 'nodes', seconds: 130, limit: 200 }).catch(() => ({ items: [] })),
   ]);
   const isMoving = cluster.leaders_to_move + cluster.replica_sets_to_move > 0;
   const { moves } = isMoving ? await get('api/v1/cluster/moves').catch(() => ({})) : { moves: [] };
@@ -68,14 +105,14 @@ const newest =
 const messages = (way) => newest(rate, ...Object.keys(PROTOCOLS).map((name) => `${name}_${way}`));
 
 const LOAD_COLUMNS = [
-  ['Node', ({ id }) => id],
+  ['Node', ({ id }) => id, 'narrow'],
   ['CPU cores', newest((cores) => formatValue(cores, 'cores'), 'cpu'), 'figure'],
-  ['Memory', newest(bytes, 'memory'), 'figure minor'],
-  ['Stored', newest(bytes, 'disk_stored'), 'figure minor'],
+  ['Memory', newest(bytes, 'memory'), 'figure'],
+  ['Stored', newest(bytes, 'disk_stored'), 'figure'],
   ['Disk free', newest(bytes, 'disk_free'), 'figure'],
-  ['Clients', newest(rate, 'connections'), 'figure minor'],
-  ['Messages/s in', messages('in'), 'figure minor'],
-  ['Messages/s out', messages('out'), 'figure minor'],
+  ['Clients', newest(rate, 'connections'), 'figure'],
+  ['Messages/s in', messages('in'), 'figure'],
+  ['Messages/s out', messages('out'), 'figure'],
 ];
 
 const change = (from, to) => (`${from}` === `${to}` ? `${from}` : `${from} → ${to}`);
@@ -100,8 +137,8 @@ function describe(cluster) {
   return [
     figures({
       State: word,
-      Nodes: number(nodes.length),
-      Up: number(nodes.filter((node) => node.state === 'up').length),
+      'Nodes up': `${nodes.filter((node) => node.state === 'up').length} of ${nodes.length}`,
+      'More nodes may fail': number(marginOf(nodes)),
       'Catalog leader': leader == null ? 'nobody' : `node ${leader}`,
     }),
     problemBox(problems, cluster),
@@ -111,16 +148,15 @@ function describe(cluster) {
       table(
         [
           ['Node', ({ id }) => [id, id === asked && h('small', ' this one')], 'narrow'],
-          ['State', stateOf],
-          ['Address', ({ address }) => address || null, 'minor'],
-          ['Rack', ({ rack }) => rack || null, 'narrow minor'],
-          ['Catalog', ({ role }) => role, 'narrow minor'],
-          ['Shards', (node) => (node.state === 'unreachable' ? null : node.shards || null), 'narrow minor'],
-          ['Shards led', ({ leads }) => (leads == null ? null : String(leads)), 'narrow minor'],
-          ['Note', (node) => (node.note && h('span', { title: node.note }, node.note)) || null, 'minor'],
-          session.administers && !isAlone && ['Drain', drainButton, 'buttons'],
+          ['State', (node) => [stateOf(node), node.note && h('div', h('small', sentence(node.note)))]],
+          ['Address', ({ address }) => address || null],
+          ['Rack', ({ rack }) => rack || null, 'narrow'],
+          ['Catalog', ({ role }) => role, 'narrow'],
+          ['Shards', (node) => (node.state === 'unreachable' ? null : node.shards || null), 'narrow'],
+          ['Shards led', ({ leads }) => (leads == null ? null : String(leads)), 'narrow'],
+          session.administers && !isAlone && ['Drain', (node) => drainButton(node, nodes), 'buttons'],
           session.administers &&
-            !isAlone && ['Remove', (node) => adminAction('Remove', () => removeNode(node), 'quiet'), 'buttons'],
+            !isAlone && ['Remove', (node) => adminAction('Remove', () => removeNode(node, nodes), 'quiet'), 'buttons'],
         ],
         nodes,
       ),

@@ -1,12 +1,13 @@
 // Braid, Apache-2.0.
 //
 // Choosing a connector's type, and filling in its options. The YAML text is what gets probed and applied. The form is
-// generated from the type's options, and each of its fields edits one line of that text.
+// generated from the type's options. The broker reads the text for it, and an edited field rewrites its entry there.
 import { addressOf, go } from '../lib/address.js';
-import { get, path, post } from '../lib/api.js';
+import { get, path, post, queryOf } from '../lib/api.js';
 import { ask, choicesOf, field, form } from '../lib/dialog.js';
-import { fill, h } from '../lib/dom.js';
+import { fill, h, settled } from '../lib/dom.js';
 import { codeField } from '../lib/editor.js';
+import { problem } from '../lib/live.js';
 import { adminAction, button, columns, note, panel, searchField, select, state } from '../lib/parts.js';
 
 /**
@@ -55,33 +56,37 @@ export async function connectorCatalog() {
 }
 
 /** @type {(option: string, value: string) => string} */
-const lineOf = (option, value) => `${option}: ${/^\w[\w./-]*$/.test(value) ? value : JSON.stringify(value)}\n`;
+const lineOf = (option, value) => `${option}: ${/^(?!null$)\w[\w./-]*$/i.test(value) ? value : JSON.stringify(value)}\n`;
+/** @param {Record<string, string>} settings */
+const linesOf = (settings) =>
+  Object.entries(settings)
+    .map(([option, value]) => lineOf(option, value))
+    .join('');
 
-/** Matches an option's line, and the indented lines that continue it. @param {string} option */
-const entryOf = (option) => new RegExp(`^${option.replaceAll('.', '\\.')}:(.*)(?:\\n[ \\t].*)*\\n?`, 'm');
-
-/**
- * @param {string} text
- * @param {string} option
- */
-function valueIn(text, option) {
-  const written = text.match(entryOf(option))?.[1].trim() ?? '';
-  try {
-    return written.startsWith('"') ? JSON.parse(written) : written.replace(/^\[(.*)\]$/, '$1');
-  } catch {
-    return written;
-  }
-}
+/** Matches an entry at the top level with the lines that continue it, and captures its key. */
+const ENTRY = /^["']?([\w.*-]+)["']?[ \t]*:.*(?:\n(?:[ \t].*|- .*|(?=\n+[ \t])))*\n?/gm;
 
 /**
- * An empty value removes the option, so that its default applies.
+ * Returns the text with one option as `settings` has it. If that is nested, its entry becomes one line for each option.
  * @param {string} text
+ * @param {Record<string, string>} settings
  * @param {string} option
- * @param {string} value
  */
-function withValue(text, option, value) {
-  const line = value === '' ? '' : lineOf(option, value);
-  return entryOf(option).test(text) ? text.replace(entryOf(option), () => line) : text.replace(/\n*$/, '\n') + line;
+function withOption(text, settings, option) {
+  /** @type {(name: string, key: string) => boolean} */
+  const isIn = (name, key) => name === key || name.startsWith(`${key}.`);
+  const keys = [...text.matchAll(ENTRY)].map(([, key]) => key);
+  // One object in braces has no such entries.
+  if (keys.length === 0) return linesOf(settings);
+  const rewritten = [option, ...keys.filter((key) => isIn(option, key))];
+  const isRewritten = (/** @type {string} */ name) => rewritten.some((key) => isIn(name, key));
+  let lines = linesOf(Object.fromEntries(Object.entries(settings).filter(([name]) => isRewritten(name))));
+  const changed = text.replace(/\n*$/, '\n').replace(ENTRY, (entry, key) => {
+    if (!isRewritten(key)) return entry;
+    [entry, lines] = [lines, ''];
+    return entry;
+  });
+  return changed + lines;
 }
 
 /** @param {Option} it */
@@ -103,7 +108,7 @@ function optionFields({ options }, end) {
   const isFirst = (/** @type {Option} */ it) => (it.needed && it.common) || it.option === end;
   const maps = options.map(({ option }) => option).filter((option) => option.endsWith('*'));
   return h(
-    'div.options',
+    'fieldset.options',
     offered.filter(isFirst).map(optionField),
     offered.filter((it) => !it.common && it.needed).map(optionField),
     offered.filter((it) => !it.common && !it.needed).map(optionField),
@@ -116,22 +121,28 @@ function optionFields({ options }, end) {
   );
 }
 
-/** @param {string} text */
-const apply = (text) =>
+/**
+ * @param {string} text
+ * @param {string} [own] This names the connector that is being changed. No other one is replaced.
+ */
+const apply = (text, own) =>
   ask({
     title: 'Apply this connector?',
-    text: 'It replaces any connector of the same name, and continues from its positions.',
+    text: own ? `It replaces ${own} if it has that name, and continues from its positions.` : 'Its name must be new.',
     verb: 'Apply',
     async run() {
-      const [{ name, result, problem }] = (await post(`${API}/apply`, { text })).connectors;
+      const url = `${API}/apply${queryOf({ new: true, except: own })}`;
+      const [{ name, result, problem: obstacle }] = (await post(url, { text })).connectors;
       go('connectors', { name });
-      return `The connector ${name} is ${result}${problem ? `, but cannot start: ${problem}` : ''}.`;
+      return `The connector ${name} is ${result}${obstacle ? `, but cannot start: ${obstacle}` : ''}.`;
     },
   });
 
-/** @param {{ name: string, error: string }} probed */
-const outcomeOf = ({ name, error }) =>
-  h('p', error ? state('failed', 'bad') : state('reached', 'good'), ` ${name} ${error}`);
+/** @param {{ name: string, error: string, notes: string[] }} probed */
+function outcomeOf({ name, error, notes }) {
+  const verdict = error ? state('failed', 'bad') : notes.length > 0 ? state('has problems', 'warn') : state('reached', 'good');
+  return h('p', verdict, ` ${name} `, [error, ...notes].filter(Boolean).join('; '));
+}
 
 /**
  * @param {string} type
@@ -143,16 +154,37 @@ export async function connectorEditor(type, settings) {
     get(path`ext/connect/v1/plugins/${type}`),
     !settings && fetch(path`page/examples/${type}.yaml`).then((response) => (response.ok ? response.text() : '')),
   ]);
-  const value = Object.entries({ name: type, type, ...settings })
-    .map(([option, text]) => lineOf(option, text))
-    .join('');
-  const source = codeField('Connector, in YAML', 'text', { rows: 14, value });
+  /** @type {Record<string, string>} */
+  let current = { name: type, type, ...settings };
+  const source = codeField('Connector, in YAML', 'text', { rows: 14, value: linesOf(current) });
   const fields = optionFields(plugin, plugin.direction === 'sink' ? 'from.topics' : 'to.topic');
+  const unreadable = h('div');
   const outcomes = h('div.field', { role: 'status' });
 
   function fillFields() {
-    for (const control of fields.querySelectorAll('input, select'))
-      control.value = valueIn(source.area.value, control.name);
+    for (const control of fields.querySelectorAll('input, select')) {
+      const value = current[control.name] ?? '';
+      if (control.options && ![...control.options].some((each) => each.value === value))
+        control.add(h('option', { value }, value));
+      control.value = value;
+      // A field of one line would drop the line breaks.
+      control.readOnly = value.includes('\n');
+    }
+  }
+  const readSoon = settled(async () => {
+    const text = source.area.value;
+    const answer = await post(`${API}/read`, { text }).catch((error) => ({ error }));
+    if (text !== source.area.value) return;
+    fill(unreadable, answer.error && problem(answer.error));
+    if (answer.error) return;
+    current = answer.settings;
+    fillFields();
+    fields.disabled = false;
+  });
+  /** The form waits until it shows the new text. */
+  function followText() {
+    fields.disabled = true;
+    readSoon();
   }
   /** @param {string} text */
   function setText(text) {
@@ -165,20 +197,28 @@ export async function connectorEditor(type, settings) {
   }
   function useExample() {
     setText(example || '');
-    fillFields();
+    followText();
   }
-  fields.oninput = (/** @type {{ target: HTMLInputElement }} */ { target }) =>
-    setText(withValue(source.area.value, target.name, target.value));
-  source.area.addEventListener('input', fillFields);
+  fields.oninput = (/** @type {{ target: HTMLInputElement }} */ { target: { name, value } }) => {
+    // An empty field removes the option, so that its default applies.
+    if (value === '') delete current[name];
+    else current[name] = value;
+    setText(withOption(source.area.value, current, name));
+    fill(outcomes);
+  };
+  source.area.addEventListener('input', () => {
+    followText();
+    fill(outcomes);
+  });
   fillFields();
 
   const buttons = h(
     'div.actions',
     h('button', 'Probe'),
-    adminAction('Apply', () => apply(source.area.value), 'primary'),
+    adminAction('Apply', () => apply(source.area.value, settings?.name), 'primary'),
   );
   return columns(
-    panel(`Options of ${type}`, null, fields),
+    panel(`Options of ${type}`, null, unreadable, fields),
     h(
       'div.stack.beside',
       panel('Settings', null, form(probe, source, buttons, outcomes)),

@@ -7,15 +7,14 @@ import { ask, askToDestroy, choicesOf, field } from '../lib/dialog.js';
 import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list, pagedHere } from '../lib/list.js';
 import { later, live, problem } from '../lib/live.js';
-import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, state, table } from '../lib/parts.js';
+import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, table } from '../lib/parts.js';
 import { session } from '../lib/session.js';
+import { statusOf } from '../lib/status.js';
 import { number } from '../lib/words.js';
 import { connectorCatalog, connectorEditor } from './connector_editor.js';
 
 const API = 'ext/connect/v1';
 const pathOf = (name) => path`ext/connect/v1/connectors/${name}`;
-const TONES = { running: 'good', retrying: 'bad', failed: 'bad', paused: 'warn', stopped: 'warn' };
-export const stateOf = (it) => state(it.state, TONES[it.state]);
 export const ifOff = (error) =>
   error.status === 404 ? note('Connectors are disabled by the setting extensions.connect.enabled.') : problem(error);
 
@@ -33,7 +32,7 @@ const order = (name, verb, text, fields) =>
 const POSITIONS = [
   ['Topic', ({ topic }) => topic],
   ['Partition', ({ partition }) => partition, 'figure'],
-  ['Position', ({ position }) => number(position), 'figure minor'],
+  ['Position', ({ position }) => number(position), 'figure'],
   ['Lag', ({ lag }) => number(lag), 'figure'],
 ];
 const OF_SOURCE = [
@@ -41,14 +40,18 @@ const OF_SOURCE = [
   ['Position', ({ position }) => position],
 ];
 const LINES = [
-  ['Time', ({ time }) => time, 'minor'],
-  ['Events', ({ text }) => text],
+  ['Time', ({ time }) => time],
+  ['Event', ({ text }) => text, 'prose'],
 ];
 
+export const deadLettersOf = ({ dead_letters, dead_letter_topic: topic }) =>
+  dead_letters > 0 ? link(`${number(dead_letters)} waiting`, 'data', { topic }) : 'none';
+
 function describe([it, { lines }]) {
-  const { name, direction, dead_letter_topic: topic } = it;
+  const { name, direction } = it;
   const ends = direction === 'sink' ? choicesOf('earliest', 'latest') : choicesOf('earliest');
   const behind = [...it.positions].sort((a, b) => b.lag - a.lag).slice(0, 20);
+  const cut = behind.length < it.positions.length && `the ${behind.length} furthest behind, of ${it.positions.length}`;
   const orders = [
     order(name, it.state === 'paused' || it.state === 'stopped' ? 'Resume' : 'Pause'),
     it.holding && order(name, 'Continue', 'The refused messages of its backlog become dead letters.'),
@@ -56,7 +59,7 @@ function describe([it, { lines }]) {
     order(name, 'Replay', 'Its dead letters are tried again.'),
   ];
   const how = facts({
-    State: stateOf(it),
+    State: statusOf(it),
     Error: it.error || null,
     Note: it.notes.join('; ') || null,
     Type: `${it.type}, a ${direction}`,
@@ -64,14 +67,14 @@ function describe([it, { lines }]) {
     Lag: it.lag != null && number(it.lag),
     Messages: number(it.messages),
     Skipped: number(it.filtered),
-    'Dead letters': link(number(it.dead_letters), 'data', { topic }),
+    'Dead letters': deadLettersOf(it),
   });
   return [
     columns(
       panel('Now', orders, how),
-      panel('Positions', null, table(direction === 'sink' ? POSITIONS : OF_SOURCE, behind, 'It has none.')),
+      panel('Positions', cut, table(direction === 'sink' ? POSITIONS : OF_SOURCE, behind, 'It has none.')),
     ),
-    panel('Log', null, table(LINES, lines.slice(-10).reverse(), 'Nothing yet.')),
+    panel('Log', lines.length > 10 && 'the last 10 events', table(LINES, lines.slice(-10).reverse(), 'Nothing yet.')),
   ];
 }
 
@@ -106,11 +109,11 @@ const allConnectors = () => [
     load: pagedHere('connectors', () => get(`${API}/connectors`)),
     shape: [
       ['Name', ({ name }) => link(name, 'connectors', { name })],
-      ['Type', ({ type }) => type, 'minor'],
-      ['State', stateOf, 'narrow'],
+      ['Type', ({ type }) => type],
+      ['State', statusOf, 'narrow'],
       ['Lag', ({ lag }) => number(lag), 'figure'],
-      ['Messages', ({ messages }) => number(messages), 'figure minor'],
-      ['Dead letters', ({ dead_letters }) => number(dead_letters), 'figure minor'],
+      ['Messages', ({ messages }) => number(messages), 'figure'],
+      ['Dead letters', ({ dead_letters }) => number(dead_letters), 'figure'],
     ],
     whenEmpty: 'There are no connectors. “New connector” lists the systems that Braid can write to or read from.',
   }),

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // For when something is odd: where a message would go, who does not keep up, what is logged, and how it is all set.
-import { call, change, get } from '../lib/api.js';
-import { ask, choicesOf, field, form } from '../lib/dialog.js';
+import { call, checkOut, get } from '../lib/api.js';
+import { ask, askToSet, choicesOf, field, form, withLoaded } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
 import { list, pagedHere } from '../lib/list.js';
 import { live } from '../lib/live.js';
@@ -21,6 +21,7 @@ function trace() {
     fill(
       way,
       h('p', 'The message ', code(traced.name), ` would be ${traced.verdict}.`),
+      !traced.complete && h('p.caution', 'This is incomplete: there are more receivers, or a node does not answer.'),
       table(
         [
           ['Who', (step) => [step.name, h('small', ` ${step.kind.replaceAll('_', ' ')}`)]],
@@ -56,9 +57,9 @@ const slowClients = ({ clients }) =>
   table(
     [
       ['Client', clientLink],
-      ['Protocol', (client) => protocol(client.protocol), 'narrow minor'],
+      ['Protocol', (client) => protocol(client.protocol), 'narrow'],
       ['Unsent', ({ unsent_bytes }) => bytes(unsent_bytes), 'figure'],
-      ['Waiting', ({ waiting }) => number(waiting), 'figure minor'],
+      ['Waiting', ({ waiting }) => number(waiting), 'figure'],
     ],
     clients.filter((client) => client.unsent_bytes > 0 || client.waiting > 0),
     'There are no slow clients.',
@@ -101,17 +102,15 @@ const tools = () => [
   ),
 ];
 
-const set = ({ setting, value }) =>
-  ask({
-    title: `Change ${setting}`,
-    text: 'The change applies immediately, on all nodes.',
-    fields: field('Value', 'text', { value, help: 'Empty: the default.' }),
-    verb: 'Change',
-    async run({ text }) {
-      await change('api/v1/settings', { settings: { [setting]: text || null } });
-      return `Changed ${setting}.`;
-    },
-  });
+const set = ({ setting }) =>
+  withLoaded(checkOut('api/v1/settings'), ({ current, save }) =>
+    askToSet({
+      setting,
+      value: current.settings.find((each) => each.setting === setting).value,
+      text: 'The change applies immediately, on all nodes.',
+      save: (text) => save('PATCH', { settings: { [setting]: text } }),
+    }),
+  );
 
 const settings = () =>
   list({
@@ -120,7 +119,7 @@ const settings = () =>
     shape: [
       ['Setting', ({ setting }) => setting],
       ['Value', ({ value }) => code(value)],
-      ['From', ({ from }) => from, 'narrow minor'],
+      ['From', ({ from }) => from, 'narrow'],
       session.administers && ['Change', (each) => adminAction('Change', () => set(each), 'quiet'), 'buttons'],
     ],
   });

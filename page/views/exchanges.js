@@ -3,32 +3,35 @@
 // AMQP's exchanges.
 import { publishToExchange } from '../data/publish.js';
 import { go, link } from '../lib/address.js';
-import { get, path, put, remove } from '../lib/api.js';
-import { argumentsIn, ask, askToDestroy, checkbox, choicesOf, field } from '../lib/dialog.js';
+import { create, get, path, remove } from '../lib/api.js';
+import { ask, askToDestroy, checkbox, choicesOf, field } from '../lib/dialog.js';
 import { list } from '../lib/list.js';
 import { live } from '../lib/live.js';
+import { KNOWN, objectField } from '../lib/pairs.js';
 import { action, asTexts, facts, heading, headingOf, panel } from '../lib/parts.js';
 import { number, yesNo } from '../lib/words.js';
 import { bindingsPanel } from './bindings.js';
 
 const pathOf = ({ vhost, name }) => path`api/exchanges/${vhost}/${name}`;
 
-const create = () =>
-  ask({
+function declare() {
+  const more = objectField('Arguments', { known: KNOWN.exchange });
+  return ask({
     title: 'New exchange',
     fields: [
       field('Name', 'name', { required: true }),
       field('Virtual host', 'vhost', { required: true, value: '/' }),
       field('Type', 'type', { choices: choicesOf('direct', 'topic', 'fanout', 'headers') }),
-      field('Arguments', 'more', { rows: 2, placeholder: 'alternate-exchange=unrouted' }),
+      more,
       checkbox('Durable: survives a restart', 'durable', true),
     ],
     verb: 'Create',
-    async run({ type, more, durable, ...exchange }) {
-      await put(pathOf(exchange), { type, durable: Boolean(durable), arguments: argumentsIn(more) });
+    async run({ type, durable, ...exchange }) {
+      await create(pathOf(exchange), { type, durable: Boolean(durable), arguments: more.read() });
       return `Created ${exchange.name}.`;
     },
   });
+}
 
 const destroy = (exchange) =>
   askToDestroy('Delete', exchange.name, 'Its bindings are deleted too, but not the queues.', async () => {
@@ -66,15 +69,15 @@ const allExchanges = () => [
   heading(
     'Exchanges',
     'Exchanges route AMQP messages to queues by their bindings.',
-    action('New exchange', create, 'primary'),
+    action('New exchange', declare, 'primary'),
   ),
   list({
     things: 'exchanges',
     load: (query) => get('api/v1/exchanges', query),
     shape: [
       ['Name', ({ name, vhost }) => (name ? link(name, 'exchanges', { name, vhost }) : 'the default exchange')],
-      ['Virtual host', ({ vhost }) => vhost, 'narrow minor'],
-      ['Type', ({ type }) => type, 'narrow minor'],
+      ['Virtual host', ({ vhost }) => vhost, 'narrow'],
+      ['Type', ({ type }) => type, 'narrow'],
       ['Bindings', ({ bindings }) => number(bindings), 'figure'],
     ],
     whenEmpty: 'There are no exchanges that you may see.',

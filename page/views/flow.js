@@ -8,7 +8,8 @@ import { h, settled } from '../lib/dom.js';
 import { readHistory } from '../lib/history.js';
 import { live, speedometer } from '../lib/live.js';
 import { heading, note, searchField } from '../lib/parts.js';
-import { number, rate } from '../lib/words.js';
+import { judge } from '../lib/status.js';
+import { contains, number, rate } from '../lib/words.js';
 import { buildGraph } from './flow_graph.js';
 
 /**
@@ -16,17 +17,16 @@ import { buildGraph } from './flow_graph.js';
  * @import { Box, Connector, Graph, Rule } from './flow_graph.js'
  */
 
-const WIDTH = 184;
+const MIN_WIDTH = 184;
 const HEIGHT = 52;
-const COLUMN = WIDTH + 44;
+const GAP = 44;
 const ROW = HEIGHT + 20;
-const MAX_LETTERS = 23;
+/** This is the width of a letter of a name, whose font is monospaced. */
+const LETTER = 7.6;
 /** This limits the rules, and also the connectors, in one drawing. */
 const MAX_DRAWN = 40;
 
 const TITLES = { topic: 'topic', mqtt: 'filter', rule: 'rule', connector: 'connector', system: 'external' };
-/** @type {Record<string, string>} */
-const TONES = { running: 'good', enabled: 'good', retrying: 'bad', failed: 'bad', broken: 'bad' };
 
 /** @param {Box} box */
 function addressOfBox({ kind, name }) {
@@ -39,19 +39,21 @@ function addressOfBox({ kind, name }) {
  * @param {Graph} graph
  */
 function layOut({ boxes, edges }) {
-  /** @type {Map<Box, { x: number, y: number }>} */
+  /** @type {Map<Box, { x: number, y: number, width: number }>} */
   const places = new Map();
   const wishOf = (/** @type {Box} */ box) => {
     const rows = edges.filter(([, to]) => to === box).flatMap(([from]) => places.get(from)?.y ?? []);
     return rows.length > 0 ? Math.min(...rows) : 0;
   };
-  for (let column = 0; places.size < boxes.length; ++column) {
+  for (let column = 0, x = 0; places.size < boxes.length; ++column) {
     const wishes = boxes.filter((box) => box.column === column).map((box) => ({ box, y: wishOf(box) }));
+    const width = Math.max(MIN_WIDTH, ...wishes.map(({ box }) => 24 + Math.ceil(LETTER * box.name.length)));
     let free = 0;
     for (const { box, y } of wishes.sort((a, b) => a.y - b.y)) {
-      places.set(box, { x: column * COLUMN, y: Math.max(y, free) });
+      places.set(box, { x, y: Math.max(y, free), width });
       free = Math.max(y, free) + ROW;
     }
+    x += width + GAP;
   }
   return places;
 }
@@ -62,13 +64,13 @@ function layOut({ boxes, edges }) {
  */
 function draw(graph, rateOf) {
   const places = layOut(graph);
-  const placeOf = (/** @type {Box} */ box) => places.get(box) ?? { x: 0, y: 0 };
+  const placeOf = (/** @type {Box} */ box) => places.get(box) ?? { x: 0, y: 0, width: 0 };
   const rates = new Map(graph.boxes.map((box) => [box, rateOf(box)]));
 
   /** @param {[Box, Box]} edge */
   function arrow([from, to]) {
     const [x1, y1, x2, y2] = [
-      placeOf(from).x + WIDTH,
+      placeOf(from).x + placeOf(from).width,
       placeOf(from).y + HEIGHT / 2,
       placeOf(to).x,
       placeOf(to).y + HEIGHT / 2,
@@ -85,27 +87,24 @@ function draw(graph, rateOf) {
 
   /** @param {Box} box */
   function shape(box) {
-    const { kind, name, state } = box;
-    const { x, y } = placeOf(box);
-    const isStill = state && TONES[state] !== 'good';
-    const figure = isStill ? state : rates.get(box) == null ? '' : `${rate(rates.get(box))}/s`;
+    const { kind, name, status } = box;
+    const { x, y, width } = placeOf(box);
+    const { word, tone } = status ? judge(status) : { word: '', tone: '' };
+    const isStill = status && word !== 'running' && word !== 'enabled';
+    const figure = isStill ? word : rates.get(box) == null ? '' : `${rate(rates.get(box))}/s`;
     return h(
       'svg:a',
-      {
-        href: addressOfBox(box),
-        class: `${kind} ${state ? (TONES[state] ?? 'warn') : ''}`,
-        transform: `translate(${x} ${y})`,
-      },
+      { href: addressOfBox(box), class: `${kind} ${tone}`, transform: `translate(${x} ${y})` },
       h('title', name),
-      h('rect', { width: WIDTH, height: HEIGHT, rx: 8 }),
+      h('rect', { width, height: HEIGHT, rx: 8 }),
       h('text.kind', { x: 12, y: 20 }, TITLES[kind]),
-      h('text.rate', { x: WIDTH - 12, y: 20 }, figure),
-      h('text', { x: 12, y: 39 }, name.length > MAX_LETTERS ? `${name.slice(0, MAX_LETTERS - 1)}…` : name),
+      h('text.rate', { x: width - 12, y: 20 }, figure),
+      h('text.name', { x: 12, y: 39 }, name),
     );
   }
 
   const all = [...places.values()];
-  const width = Math.max(...all.map(({ x }) => x)) + COLUMN;
+  const width = Math.max(...all.map((each) => each.x + each.width)) + GAP;
   const height = Math.max(...all.map(({ y }) => y)) + ROW;
   return h(
     'div.flow',
@@ -124,13 +123,22 @@ export function flow() {
     settled(() => drawing.refresh()),
   );
 
+  /** @type {Map<string, ?string>} */
+  const storage = new Map();
+  /** @param {string} filter */
+  async function findStorage(filter) {
+    const name = filter.replace(/[*+#]/g, '_');
+    if (!storage.has(name)) storage.set(name, (await get('api/v1/mqtt/storage', { name })).topic);
+    return storage.get(name) ?? null;
+  }
+
   async function load() {
     const [ruleList, connectorList, history] = await Promise.all([
       listOf('ext/rules/v1/rules?limit=1000'),
       listOf('ext/connect/v1/connectors'),
       readHistory({ scope: 'topics', seconds: 130, limit: 200 }),
     ]);
-    const isWanted = (/** @type {Rule | Connector} */ { name }) => name.includes(search.value);
+    const isWanted = (/** @type {Rule | Connector} */ { name }) => contains(name, search.value);
     /** @type {[Rule[], Connector[]]} */
     const [rules, connectors] = [
       ruleList.rules?.filter(isWanted) ?? [],
@@ -149,7 +157,7 @@ export function flow() {
     const rateOf = ({ kind, name, total }) =>
       total != null ? speedOf(`${kind} ${name}`, total) : kind === 'topic' ? (topicRates.get(name) ?? null) : null;
     return [
-      draw(buildGraph(rules.slice(0, MAX_DRAWN), connectors.slice(0, MAX_DRAWN), new Set(topicRates.keys())), rateOf),
+      draw(await buildGraph(rules.slice(0, MAX_DRAWN), connectors.slice(0, MAX_DRAWN), findStorage), rateOf),
       Math.max(rules.length, connectors.length) > MAX_DRAWN &&
         note(`Only the first ${number(MAX_DRAWN)} rules and connectors are drawn. Find the others by name.`),
     ];

@@ -4,8 +4,8 @@
 // column of each.
 
 /**
- * @typedef {{ kind: 'topic' | 'mqtt' | 'rule' | 'connector' | 'system', name: string, column: number, state?: string,
- *   total?: number }} Box `total` counts the messages that have passed a rule or connector.
+ * @typedef {{ kind: 'topic' | 'mqtt' | 'rule' | 'connector' | 'system', name: string, column: number,
+ *   status?: import('../lib/status.js').Status, total?: number }} Box `total` counts the messages that have passed a rule or connector.
  * @typedef {{ boxes: Box[], edges: [from: Box, to: Box][] }} Graph
  * @typedef {{ name: string, state: string, passed: number, from: string[],
  *   targets: { kind: Box['kind'], name: string }[] }} Rule
@@ -52,10 +52,10 @@ function assignColumns({ boxes, edges }) {
 /**
  * @param {Rule[]} rules
  * @param {Connector[]} connectors
- * @param {Set<string>} topics These are known to be Braid topics.
- * @returns {Graph}
+ * @param {(name: string) => Promise<?string>} findStorage It returns the topic that stores an MQTT topic or filter.
+ * @returns {Promise<Graph>}
  */
-export function buildGraph(rules, connectors, topics) {
+export async function buildGraph(rules, connectors, findStorage) {
   /** @type {Map<string, Box>} */
   const boxes = new Map();
   /** @type {Graph['edges']} */
@@ -70,7 +70,7 @@ export function buildGraph(rules, connectors, topics) {
 
   for (const it of connectors) {
     const { name, settings } = it;
-    const own = Object.assign(boxOf('connector', name), { state: it.state, total: it.messages });
+    const own = Object.assign(boxOf('connector', name), { status: it, total: it.messages });
     if (it.direction === 'sink') {
       for (const topic of [...namesIn(settings['from.topics']), ...namesIn(settings['from.pattern'])])
         edges.push([boxOf('topic', topic), own]);
@@ -83,12 +83,18 @@ export function buildGraph(rules, connectors, topics) {
     }
   }
   for (const it of rules) {
-    const own = Object.assign(boxOf('rule', it.name), { state: it.state, total: it.passed });
+    const own = Object.assign(boxOf('rule', it.name), { status: it, total: it.passed });
     for (const origin of it.from) {
       const topic = origin.replace(/^\$topic\//, '');
-      edges.push([topic !== origin || topics.has(topic) ? boxOf('topic', topic) : boxOf('mqtt', origin), own]);
+      const isTopic = topic !== origin || (await findStorage(origin)) === origin;
+      edges.push([isTopic ? boxOf('topic', topic) : boxOf('mqtt', origin), own]);
     }
     for (const { kind, name } of it.targets) edges.push([own, boxOf(kind, name)]);
+  }
+  // What is published to an MQTT topic goes on into the topic that stores it.
+  for (const box of new Set(edges.map(([, to]) => to).filter(({ kind }) => kind === 'mqtt'))) {
+    const topic = await findStorage(box.name);
+    if (topic) edges.push([box, boxOf('topic', topic)]);
   }
   const graph = { boxes: [...boxes.values()], edges };
   assignColumns(graph);

@@ -19,38 +19,35 @@ const stateOf = (group) => state(group.state, group.members > 0 && (/stable/i.te
 
 export const GROUP_COLUMNS = [
   ['Name', ({ name }) => link(name, 'groups', { name })],
-  ['Topics', ({ topics }) => topics.join(', '), 'minor'],
-  ['State', stateOf, 'narrow minor'],
-  ['Members', ({ members }) => number(members), 'figure minor'],
+  ['Topics', ({ topics }) => topics.join(', ')],
+  ['State', stateOf, 'narrow'],
+  ['Members', ({ members }) => number(members), 'figure'],
   ['Lag', ({ lag }) => number(lag), 'figure'],
-  ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure minor'],
+  ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure'],
+];
+
+const MOVES = [
+  ['Partition', (each) => `${each.topic} / ${each.partition}`],
+  ['Now', (each) => number(each.from), 'figure'],
+  ['Then', (each) => number(each.to), 'figure'],
+  ['New lag', (each) => number(each.lag), 'figure'],
 ];
 
 function seek(name) {
-  let wanted; // as it was shown: "2h ago" moves on
-  const request = async (dry_run) => (await post(`${pathOf(name)}/seek`, { ...wanted, dry_run })).offsets;
+  const request = async (body) => (await post(`${pathOf(name)}/seek`, body)).offsets;
   ask({
     title: `Move the offsets of ${name}`,
     text: 'Its consumers have to be stopped first. -100 and +100 count from where it is now.',
     fields: [
       field('To', 'to', { value: 'start', help: POSITIONS }),
-      field('Topic', 'topic', { placeholder: 'all that it has read' }),
+      field('Topic', 'topic', { placeholder: 'the partitions in which it has offsets' }),
     ],
     async preview({ to, topic }) {
-      wanted = { to: positionOf(to), topic: topic || undefined };
-      return table(
-        [
-          ['Partition', (each) => `${each.topic} / ${each.partition}`],
-          ['Now', (each) => number(each.from), 'figure'],
-          ['Then', (each) => number(each.to), 'figure'],
-          ['New lag', (each) => number(each.lag), 'figure minor'],
-        ],
-        await request(true),
-        'It has no offsets yet: name a topic.',
-      );
+      const plan = await request({ to: positionOf(to), topic: topic || undefined, dry_run: true });
+      return { shown: table(MOVES, plan), plan };
     },
     verb: 'Move',
-    run: async () => `Moved ${count((await request(false)).length, 'offset')}.`,
+    run: async (_, offsets) => `Moved ${count((await request({ offsets })).length, 'offset')}.`,
   });
 }
 
@@ -61,9 +58,9 @@ const destroy = (name) =>
     return `Deleted ${name}.`;
   });
 
-const summarize = ({ group, members, analysis }) => [
+const summarize = ({ group, members, analysis, unanswered_nodes }) => [
   figures({
-    Lag: number(group.lag),
+    Lag: unanswered_nodes?.length > 0 && group.lag != null ? `at least ${number(group.lag)}` : number(group.lag),
     'Oldest unread': duration(group.lag_seconds),
     Members: number(members.length),
     State: group.state,
@@ -79,10 +76,10 @@ const describe = ({ members, offsets }) => [
       [
         ['Topic', ({ topic }) => link(topic, 'topics', { name: topic })],
         ['Partition', ({ partition }) => partition, 'figure'],
-        ['Committed', ({ committed }) => number(committed), 'figure minor'],
-        ['End', ({ end }) => number(end), 'figure minor'],
+        ['Committed', ({ committed }) => (committed == null ? 'nothing' : number(committed)), 'figure'],
+        ['End', ({ end }) => number(end), 'figure'],
         ['Lag', ({ lag }) => number(lag), 'figure'],
-        ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure minor'],
+        ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure'],
       ],
       offsets,
       'It has committed nothing.',
@@ -94,7 +91,7 @@ const describe = ({ members, offsets }) => [
     table(
       [
         ['Client', ({ client_id }) => client_id],
-        ['Host', ({ host }) => host, 'minor'],
+        ['Host', ({ host }) => host],
         [
           'Reads',
           ({ assigned }) =>

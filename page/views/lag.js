@@ -7,8 +7,9 @@ import { facts, panel } from '../lib/parts.js';
 import { ago, count, duration, rate, UNKNOWN } from '../lib/words.js';
 
 /**
- * @typedef {{ topic: string, partition: number, committed: number, end: number, lag: number }} Offset
- * @typedef {{ group: { state: string, lag: ?number, last_commit: ?number }, members: unknown[], offsets: Offset[] }} Group
+ * @typedef {{ topic: string, partition: number, committed: ?number, end: number, lag: number }} Offset
+ * @typedef {{ group: { state: string, lag: ?number, last_commit: ?number }, members: unknown[], offsets: Offset[],
+ *   unanswered_nodes?: number[] }} Group
  * @typedef {{ produced: number, committed: number }} Rates These count records in a second.
  * @typedef {Group & { rates?: Rates }} Analysis
  */
@@ -33,10 +34,11 @@ export function lagAnalyzer(name) {
   let seen = [];
   /** @type {(it: Group) => Promise<Analysis>} */
   return async (it) => {
-    const now = { at: performance.now() / 1000, partitions: it.offsets.length, produced: 0, committed: 0 };
+    const partitions = it.offsets.filter(({ committed }) => committed != null).length;
+    const now = { at: performance.now() / 1000, partitions, produced: 0, committed: 0 };
     for (const { end, committed } of it.offsets) {
       now.produced += end;
-      now.committed += committed;
+      now.committed += committed ?? 0;
     }
     const isComparable = (/** @type {typeof now} */ old) =>
       now.at - old.at < WINDOW_SECONDS &&
@@ -57,11 +59,18 @@ export function lagAnalyzer(name) {
 }
 
 /** @param {Analysis} it */
-function causeOf({ group, members, offsets, rates }) {
+function causeOf({ group, members, offsets, rates, unanswered_nodes }) {
+  if (unanswered_nodes?.length) return 'Its lag is not known, because a node does not answer.';
   if (group.lag == null) return 'It has not committed an offset yet, so its lag is not known.';
   if (group.lag === 0) return 'It has read everything.';
   const isCommitting = rates && rates.committed > 0;
-  if (members.length === 0 && !isCommitting) return 'It has no members, and commits nothing. Start its consumers.';
+  if (members.length === 0)
+    return isCommitting
+      ? 'It has no members. Its offsets were moved, or a consumer that chooses its own partitions commits them.'
+      : 'It has no members, and commits nothing. Start its consumers.';
+  const unread = offsets.filter(({ committed, lag }) => committed == null && lag > 0);
+  if (unread.reduce((sum, { lag }) => sum + lag, 0) === group.lag)
+    return `It has committed nothing in ${count(unread.length, 'partition')}, whose records all count as unread.`;
   if (/rebalanc|assigning|reconciling/i.test(group.state))
     return 'It is rebalancing. If that lasts, members keep joining and leaving.';
   if (!rates) return 'Its rates are being measured.';
@@ -88,7 +97,8 @@ function trendOf({ produced, committed }) {
 }
 
 /** @param {Analysis} it */
-function catchUpOf({ group: { lag }, rates }) {
+function catchUpOf({ group: { lag }, rates, unanswered_nodes }) {
+  if (unanswered_nodes?.length) return UNKNOWN;
   if (lag === 0) return 'now';
   if (lag == null || !rates) return UNKNOWN;
   const gain = rates.committed - rates.produced;

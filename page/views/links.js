@@ -56,19 +56,19 @@ function stateOf(it, word) {
 /** @type {Columns<Progress>} */
 const LAG_COLUMNS = [
   ['To push', ({ push }) => lagOf(push)],
-  ['To pull', ({ pull }) => lagOf(pull), 'minor'],
-  ['Lost', ({ push, pull }) => number(push.lost + pull.lost), 'figure minor'],
-  ['Last contact', contactOf, 'minor'],
+  ['To pull', ({ pull }) => lagOf(pull)],
+  ['Lost', ({ push, pull }) => number(push.lost + pull.lost), 'figure'],
+  ['Last contact', contactOf],
 ];
 
 /** @type {Columns<TopicLag>} */
 const TOPIC_COLUMNS = [
   ['Topic', ({ topic }) => link(topic, 'topics', { name: topic })],
-  ['Direction', ({ direction }) => direction, 'narrow minor'],
-  ['Name there', ({ remote_topic }) => remote_topic, 'minor'],
+  ['Direction', ({ direction }) => direction, 'narrow'],
+  ['Name there', ({ remote_topic }) => remote_topic],
   ['Lag', lagOf],
-  ['Lost', ({ lost }) => number(lost), 'figure minor'],
-  ['Rejected', ({ rejected }) => number(rejected), 'figure minor'],
+  ['Lost', ({ lost }) => number(lost), 'figure'],
+  ['Rejected', ({ rejected }) => number(rejected), 'figure'],
 ];
 
 /** @type {Columns<Link>} */
@@ -83,7 +83,7 @@ const SITE_COLUMNS = [
   ['Site', ({ site, tenant }) => (tenant ? `${site} (${tenant})` : site)],
   ['State', (it) => stateOf(it, it.connected ? 'connected' : 'offline'), 'narrow'],
   ...LAG_COLUMNS,
-  ['Clock', clockOf, 'minor'],
+  ['Clock', clockOf],
 ];
 
 /**
@@ -141,10 +141,10 @@ const linkTable = ({ links: all }) =>
 /** @type {Columns<Mirror>} */
 const MIRROR_COLUMNS = [
   ['Name', ({ name }) => name],
-  ['State', (it) => state(it.state, it.error ? 'bad' : 'good'), 'narrow'],
+  ['State', (it) => state(it.state, it.error ? 'bad' : it.problems.length > 0 ? 'warn' : 'good'), 'narrow'],
   ['Lag', ({ lag_records }) => (lag_records === null ? 'unknown' : number(lag_records)), 'figure'],
   ['Newest record', ({ newest_record_age_seconds: age }) => (age === null ? '' : `${duration(age)} old`)],
-  ['Error', ({ error, problems }) => error ?? problems.join('; '), 'minor'],
+  ['Error', ({ error, problems }) => error ?? problems.join('; '), 'prose'],
 ];
 
 /** @param {{ mirrors: Mirror[] }} answer */
@@ -155,8 +155,8 @@ const mirrorTable = ({ mirrors }) =>
 const BRIDGE_COLUMNS = [
   ['Name', ({ name }) => name],
   ['State', (it) => state(it.state, it.state === 'connected' ? 'good' : 'warn'), 'narrow'],
-  ['Address', ({ definition }) => definition.address, 'minor'],
-  ['Error', ({ error }) => error, 'minor'],
+  ['Address', ({ definition }) => definition.address],
+  ['Error', ({ error }) => error, 'prose'],
 ];
 
 /** @param {{ bridges: Bridge[] }} answer */

@@ -71,7 +71,7 @@ const laggards = ({ groups }) =>
     [
       ['Group', ({ name }) => link(name, 'groups', { name })],
       ['Records', ({ lag }) => number(lag), 'figure'],
-      ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure minor'],
+      ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure'],
     ],
     groups,
     'No consumer group has read anything yet.',
@@ -82,7 +82,7 @@ const backlogs = ({ queues }) =>
     [
       ['Queue', queueLink],
       ['Messages', ({ messages }) => number(messages), 'figure'],
-      ['Consumers', ({ consumers }) => number(consumers), 'figure minor'],
+      ['Consumers', ({ consumers }) => number(consumers), 'figure'],
     ],
     queues,
     'There are no queues.',

@@ -1,11 +1,12 @@
 // Braid, Apache-2.0.
 //
 // The policies of AMQP queues and exchanges.
-import { get, path, put, remove } from '../lib/api.js';
-import { argumentsIn, ask, askToDestroy, choicesOf, field } from '../lib/dialog.js';
+import { checkOut, create, get, path, remove } from '../lib/api.js';
+import { ask, askToDestroy, choicesOf, field, withLoaded } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { list } from '../lib/list.js';
-import { adminAction, asTexts, code, heading, tabs } from '../lib/parts.js';
+import { KNOWN, objectField } from '../lib/pairs.js';
+import { adminAction, code, heading, tabs, typedLines } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 
 /**
@@ -19,15 +20,15 @@ const TARGETS = choicesOf('all', 'queues', 'classic_queues', 'quorum_queues', 's
 /** @type {(isOperator: boolean, it: { vhost: string, name: string }) => string} */
 const pathOf = (isOperator, { vhost, name }) =>
   `api/${isOperator ? 'operator-' : ''}${path`policies/${vhost}/${name}`}`;
-/** @param {Policy} policy */
-const linesOf = ({ definition }) => asTexts(definition).map((pair) => pair.join('='));
 
 /**
  * @param {boolean} isOperator
- * @param {Policy} [policy] Without it, the dialog creates one.
+ * @param {{ current?: Policy, save?: (method: string, body: object) => Promise<unknown> }} [checkedOut] Without it, the
+ *   dialog creates one.
  */
-const edit = (isOperator, policy) =>
-  ask({
+function edit(isOperator, { current: policy, save } = {}) {
+  const definition = objectField('Definition', { values: policy?.definition, known: KNOWN.policy });
+  return ask({
     title: policy ? `Change ${policy.name}` : 'New policy',
     fields: [
       !policy &&
@@ -46,28 +47,20 @@ const edit = (isOperator, policy) =>
         field('Applies to', 'target', { choices: TARGETS, value: policy?.['apply-to'] ?? 'queues' }),
         field('Priority', 'priority', { type: 'number', value: policy?.priority ?? 0 }),
       ),
-      field('Definition', 'lines', {
-        rows: 4,
-        required: true,
-        value: policy && linesOf(policy).join('\n'),
-        placeholder: 'max-length=100000',
-      }),
+      definition,
     ],
     verb: policy ? 'Change' : 'Create',
-    async run({ name = policy?.name, vhost = policy?.vhost, pattern, target, priority, lines }) {
-      const definition = argumentsIn(lines);
-      // A value that was not edited keeps its type, such as a list or a text of digits.
-      for (const [key, value] of Object.entries(policy?.definition ?? {}))
-        if (lines.split(/\r?\n/).includes(asTexts({ [key]: value })[0].join('='))) definition[key] = value;
-      await put(pathOf(isOperator, { vhost, name }), {
-        pattern,
-        'apply-to': target,
-        priority: Number(priority),
-        definition,
-      });
+    async run({ name = policy?.name, vhost, pattern, target, priority }) {
+      const body = { pattern, 'apply-to': target, priority: Number(priority), definition: definition.read() };
+      await (save ? save('PUT', body) : create(pathOf(isOperator, { vhost, name }), body));
       return `${policy ? 'Changed' : 'Created'} ${name}.`;
     },
   });
+}
+
+/** @type {(isOperator: boolean, policy: Policy) => unknown} */
+const change = (isOperator, policy) =>
+  withLoaded(checkOut(pathOf(isOperator, policy)), (/** @type {object} */ it) => edit(isOperator, it));
 
 /**
  * @param {boolean} isOperator
@@ -83,10 +76,10 @@ const destroy = (isOperator, policy) =>
 const columnsOf = (isOperator) => [
   ['Name', ({ name, vhost }) => [name, vhost !== '/' && h('small', ` in ${vhost}`)]],
   ['Pattern', ({ pattern }) => code(pattern)],
-  ['Applies to', (it) => it['apply-to'], 'narrow minor'],
-  ['Definition', (it) => h('span', { title: linesOf(it).join('\n') }, linesOf(it).join(', ')), 'prose minor'],
-  ['Priority', ({ priority }) => priority, 'figure minor'],
-  session.administers && ['Change', (it) => adminAction('Change', () => edit(isOperator, it), 'quiet'), 'buttons'],
+  ['Applies to', (it) => it['apply-to'], 'narrow'],
+  ['Definition', ({ definition }) => typedLines(definition), 'prose'],
+  ['Priority', ({ priority }) => priority, 'figure'],
+  session.administers && ['Change', (it) => adminAction('Change', () => change(isOperator, it), 'quiet'), 'buttons'],
   session.administers && ['Delete', (it) => adminAction('Delete', () => destroy(isOperator, it), 'quiet'), 'buttons'],
 ];
 

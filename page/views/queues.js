@@ -3,13 +3,14 @@
 // AMQP's queues: what waits in them, who takes it, and what leads into them.
 import { redrive } from '../data/redrive.js';
 import { go, link } from '../lib/address.js';
-import { get, path, put, remove } from '../lib/api.js';
-import { argumentsIn, ask, askToDestroy, checkbox, field } from '../lib/dialog.js';
+import { create, get, path, remove } from '../lib/api.js';
+import { ask, askToDestroy, checkbox, field } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { howToConnect } from '../lib/first_client.js';
 import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list } from '../lib/list.js';
 import { live, speedometer } from '../lib/live.js';
+import { KNOWN, objectField } from '../lib/pairs.js';
 import { action, asTexts, buttonTo, columns, facts, figures, heading, headingOf, panel, table } from '../lib/parts.js';
 import { bytes, duration, number, rate, yesNo } from '../lib/words.js';
 import { bindingsPanel } from './bindings.js';
@@ -21,21 +22,23 @@ export const queueLink = ({ name, vhost }) => [
   vhost !== '/' && h('small', ` in ${vhost}`),
 ];
 
-const create = () =>
-  ask({
+function declare() {
+  const more = objectField('Arguments', { known: KNOWN.queue });
+  return ask({
     title: 'New queue',
     fields: [
       field('Name', 'name', { required: true }),
       field('Virtual host', 'vhost', { required: true, value: '/' }),
-      field('Arguments', 'more', { rows: 2, placeholder: 'x-message-ttl=60000' }),
+      more,
       checkbox('Durable: survives a restart', 'durable', true),
     ],
     verb: 'Create',
-    async run({ more, durable, ...queue }) {
-      await put(pathOf(queue), { durable: Boolean(durable), arguments: argumentsIn(more) });
+    async run({ durable, ...queue }) {
+      await create(pathOf(queue), { durable: Boolean(durable), arguments: more.read() });
       return `Created ${queue.name}.`;
     },
   });
+}
 
 const purge = (queue) =>
   askToDestroy('Purge', queue.name, 'All messages that wait in it are deleted.', async () => {
@@ -64,7 +67,7 @@ const describe = (queue) => [
       table(
         [
           ['Tag', ({ consumer_tag }) => consumer_tag],
-          ['Connection', ({ channel_details }) => channel_details?.connection_name, 'minor'],
+          ['Connection', ({ channel_details }) => channel_details?.connection_name],
           ['Prefetch', ({ prefetch_count }) => (prefetch_count ? number(prefetch_count) : 'any'), 'figure'],
         ],
         queue.consumer_details ?? [],
@@ -107,18 +110,18 @@ const oneQueue = (queue) => [
 function allQueues() {
   const speedOf = speedometer();
   return [
-    heading('Queues', 'AMQP queues deliver each message to one consumer.', action('New queue', create, 'primary')),
+    heading('Queues', 'AMQP queues deliver each message to one consumer.', action('New queue', declare, 'primary')),
     list({
       things: 'queues',
       load: (query) => get('api/v1/queues', query),
       orders: { name: 'By name', messages: 'Longest first' },
       shape: [
         ['Name', queueLink],
-        ['Type', ({ type }) => type, 'narrow minor'],
+        ['Type', ({ type }) => type, 'narrow'],
         ['Ready', ({ messages_ready }) => number(messages_ready), 'figure'],
-        ['Unacked', ({ messages_unacknowledged }) => number(messages_unacknowledged), 'figure minor'],
-        ['Messages/s', ({ vhost, name, arrived }) => rate(speedOf(`${vhost} ${name}`, arrived)), 'figure minor'],
-        ['Consumers', ({ consumers }) => number(consumers), 'figure minor'],
+        ['Unacked', ({ messages_unacknowledged }) => number(messages_unacknowledged), 'figure'],
+        ['Messages/s', ({ vhost, name, arrived }) => rate(speedOf(`${vhost} ${name}`, arrived)), 'figure'],
+        ['Consumers', ({ consumers }) => number(consumers), 'figure'],
       ],
       whenEmpty: howToConnect('There are no queues. AMQP clients declare their own.', 'amqp'),
     }),

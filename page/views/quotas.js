@@ -54,7 +54,7 @@ function metersOf({ used, limits }) {
 const USAGE_COLUMNS = [
   ['Name', ({ user, tenant }) => (user ? [user, tenant && h('small', ` in ${tenant}`)] : tenant), 'narrow'],
   ['Uses', metersOf],
-  ['Refusals', ({ refusals }) => number(refusals), 'figure minor'],
+  ['Refusals', ({ refusals }) => number(refusals), 'figure'],
 ];
 
 /** @type {Columns<Quota>} */

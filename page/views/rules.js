@@ -2,19 +2,21 @@
 //
 // Rules: their list, and an editor with a test bench beside it.
 import { go, link } from '../lib/address.js';
-import { get, path, post, remove } from '../lib/api.js';
-import { ask, askToDestroy, field, form, pairsIn } from '../lib/dialog.js';
+import { get, path, post, queryOf, remove } from '../lib/api.js';
+import { ask, askToDestroy, choicesOf, field, form } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
 import { codeField } from '../lib/editor.js';
 import { list } from '../lib/list.js';
 import { later, live, problem } from '../lib/live.js';
+import { objectField } from '../lib/pairs.js';
 import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, state } from '../lib/parts.js';
 import { session } from '../lib/session.js';
+import { statusOf } from '../lib/status.js';
 import { number } from '../lib/words.js';
 
 const API = 'ext/rules/v1';
 const pathOf = (name) => path`ext/rules/v1/rules/${name}`;
-const TONES = { enabled: 'good', broken: 'bad', passed: 'good', failed: 'bad' };
+const TONES = { passed: 'good', failed: 'bad' };
 const stateOf = (word) => state(word, TONES[word]);
 
 const FIRST = `name: hot
@@ -37,15 +39,21 @@ const trial = ({ rule, outcome, why, rows, actions, reasons }) => [
 
 const testOf = ({ line, passed, why }) => h('p', stateOf(passed ? 'passed' : 'failed'), ` Test in line ${line} ${why}`);
 
-function editor(text) {
+const EVENTS = ['client.connected', 'client.disconnected', 'session.subscribed', 'session.unsubscribed'];
+
+/** `own` names the rule that is being changed. No other one is replaced. */
+function editor(text, own) {
   const source = codeField('Rule, in YAML', 'text', { rows: 22, value: text, readonly: !session.administers });
   const { area } = source;
   const shown = h('div.field', { role: 'status' });
+  const headers = objectField('Headers');
+  const more = objectField('Other fields', { known: { username: 'text', key: 'text', reason: 'text', qos: 'number' } });
 
   /** A mistake in the rule is shown, and its line is selected. */
-  async function tryOut({ topic, payload, clientid, headers }) {
+  async function tryOut({ event, topic, payload, clientid, queue, exchange }) {
     fill(shown);
-    const message = { topic, payload, clientid, headers: Object.fromEntries(pairsIn(headers)) };
+    const published = { payload, headers: headers.read(), ...(queue && { queue, exchange }), ...(exchange && { exchange }) };
+    const message = { topic, clientid, ...(event ? { event } : published), ...more.read() };
     try {
       const { results } = await post(`${API}/test`, { text: area.value, message });
       const { tests } = await post(`${API}/test`, { text: area.value });
@@ -62,10 +70,11 @@ function editor(text) {
   const apply = () =>
     ask({
       title: 'Apply this rule?',
-      text: 'It replaces any rule of the same name. Its tests must pass.',
+      text: `${own ? `It replaces ${own} if it has that name, and no other rule` : 'Its name must be new'}. Its tests must pass.`,
       verb: 'Apply',
       async run() {
-        const [{ name, change }] = (await post(`${API}/apply`, { text: area.value })).rules;
+        const url = `${API}/apply${queryOf({ new: true, except: own })}`;
+        const [{ name, change }] = (await post(url, { text: area.value })).rules;
         go('rules', { name });
         return `The rule ${name} is ${change}.`;
       },
@@ -74,11 +83,18 @@ function editor(text) {
     tryOut,
     h(
       'div.row',
-      field('Topic', 'topic', { required: true, value: 'sensors/7' }),
+      field('Topic', 'topic', { value: 'sensors/7' }),
       field('Client', 'clientid', { value: 'pump-7' }),
+      field('Event', 'event', { choices: { '': 'none: a message', ...choicesOf(...EVENTS) } }),
+    ),
+    h(
+      'div.row',
+      field('Exchange', 'exchange', { placeholder: 'none: by MQTT' }),
+      field('Routed to the queue', 'queue', { placeholder: 'none' }),
     ),
     field('Payload', 'payload', { rows: 3, value: '{"t": 35}' }),
-    field('Headers', 'headers', { rows: 1, placeholder: 'unit=C' }),
+    headers,
+    more,
     h('div.actions', h('button', 'Test')),
     shown,
   );
@@ -104,7 +120,7 @@ const destroy = (name) =>
 
 const describe = (rule) => [
   facts({
-    State: stateOf(rule.state),
+    State: statusOf(rule),
     Passed: number(rule.passed),
     'Not JSON': rule.not_json ? number(rule.not_json) : null,
     Failed: number(rule.failed),
@@ -130,7 +146,7 @@ const oneRule = (name) => [
     null,
     live(() => get(pathOf(name)), describe),
   ),
-  later(get(pathOf(name)).then(({ text }) => editor(text))),
+  later(get(pathOf(name)).then(({ text }) => editor(text, name))),
 ];
 
 const allRules = () => [
@@ -146,10 +162,10 @@ const allRules = () => [
         load: (query) => get(`${API}/rules`, query),
         shape: [
           ['Name', ({ name }) => link(name, 'rules', { name })],
-          ['From', ({ from }) => from.join(', '), 'minor'],
-          ['State', (rule) => stateOf(rule.state), 'narrow'],
+          ['From', ({ from }) => from.join(', ')],
+          ['State', statusOf, 'narrow'],
           ['Passed', ({ passed }) => number(passed), 'figure'],
-          ['Failed', ({ failed }) => number(failed), 'figure minor'],
+          ['Failed', ({ failed }) => number(failed), 'figure'],
         ],
         whenEmpty: 'There are no rules. “New rule” starts with an example that you can test.',
       }),

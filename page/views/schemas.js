@@ -2,13 +2,14 @@
 //
 // The subjects of the schema registry, their versions and their compatibility.
 import { go, link } from '../lib/address.js';
-import { get, path, post, put, remove } from '../lib/api.js';
+import { create, get, path, post, put, remove } from '../lib/api.js';
 import { ask, askToDestroy, choicesOf, field } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { codeField } from '../lib/editor.js';
 import { list } from '../lib/list.js';
 import { live } from '../lib/live.js';
 import { action, facts, heading, headingOf, panel } from '../lib/parts.js';
+import { contains } from '../lib/words.js';
 
 /**
  * @import { Columns, PageQuery } from '../lib/types.js'
@@ -42,7 +43,8 @@ const register = (latest) =>
     ],
     verb: 'Register',
     async run({ subject = latest?.subject, ...schema }) {
-      const { id } = await post(`${pathOf(subject)}/versions`, { ...schema, references: latest?.references });
+      const url = `${pathOf(subject)}/versions`;
+      const { id } = await (latest ? post(url, { ...schema, references: latest.references }) : create(url, schema, 'POST'));
       go('schemas', { name: subject });
       return `Registered with the id ${id}.`;
     },
@@ -122,7 +124,7 @@ const oneSubject = (name, version) => [
 /** The registry counts nothing, so the names come whole and the latest versions by the page. @param {PageQuery} query */
 async function loadSubjects({ search = '', after = 0, limit }) {
   /** @type {string[]} */
-  const names = (await get('subjects')).filter((/** @type {string} */ name) => name.includes(search));
+  const names = (await get('subjects')).filter((/** @type {string} */ name) => contains(name, search));
   const end = Number(after) + limit;
   const latest = (/** @type {string} */ name) => get(`${pathOf(name)}/versions/latest`).catch(() => null);
   const subjects = (await Promise.all(names.slice(Number(after), end).map(latest))).filter(Boolean);
@@ -132,9 +134,9 @@ async function loadSubjects({ search = '', after = 0, limit }) {
 /** @type {Columns<Version>} */
 const COLUMNS = [
   ['Subject', ({ subject }) => link(subject, 'schemas', { name: subject })],
-  ['Language', languageOf, 'narrow minor'],
+  ['Language', languageOf, 'narrow'],
   ['Version', ({ version }) => version, 'figure'],
-  ['Id', ({ id }) => id, 'figure minor'],
+  ['Id', ({ id }) => id, 'figure'],
 ];
 
 const allSubjects = () => [

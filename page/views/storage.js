@@ -15,11 +15,11 @@ const STORES = [
 const TOPICS = [
   ['Topic', ({ name }) => name ?? h('small', 'for all of them')],
   ['Stored', (topic) => bytes(topic.stored_bytes)],
-  ['Waiting', (topic) => bytes(topic.waiting_bytes), 'minor'],
+  ['Waiting', (topic) => bytes(topic.waiting_bytes)],
   ['Writes', (topic) => brief(topic.monthly_writes)],
-  ['Written', (topic) => bytes(topic.monthly_put_bytes), 'minor'],
+  ['Written', (topic) => bytes(topic.monthly_put_bytes)],
   ['Reads', (topic) => brief(topic.monthly_reads)],
-  ['Read', (topic) => bytes(topic.monthly_got_bytes), 'minor'],
+  ['Read', (topic) => bytes(topic.monthly_got_bytes)],
 ];
 const SHOWN = 50;
 

@@ -2,8 +2,8 @@
 //
 // Topics that are kept as Iceberg tables. Each table is written by a connector of the same name.
 import { go, link } from '../lib/address.js';
-import { get, path, put } from '../lib/api.js';
-import { ask, field } from '../lib/dialog.js';
+import { get, path, post, Problem, put } from '../lib/api.js';
+import { ask, checkbox, field } from '../lib/dialog.js';
 import { list, pagedHere } from '../lib/list.js';
 import { later, live } from '../lib/live.js';
 import {
@@ -19,13 +19,14 @@ import {
   panel,
   table,
 } from '../lib/parts.js';
+import { statusOf } from '../lib/status.js';
 import { ago, bytes, number } from '../lib/words.js';
-import { ifOff, stateOf } from './connectors.js';
+import { deadLettersOf, ifOff } from './connectors.js';
 
 /**
  * @import { Columns } from '../lib/types.js'
  * @typedef {{ name: string, type: string, state: string, error: string, lag: ?number, dead_letters: number,
- *   table_topics?: string[] }} Writer
+ *   dead_letter_topic: string, table_topics?: string[] }} Writer
  * @typedef {{ name: string, type: string | { type: string } }} Column
  * @typedef {{ location: string, 'current-snapshot-id': number, 'current-schema-id': number,
  *   snapshots?: { 'snapshot-id': number, 'timestamp-ms': number, summary: Record<string, string> }[],
@@ -41,12 +42,19 @@ const create = () =>
   ask({
     title: 'New table',
     text: 'It gets all records of the topic, and its columns are inferred from them.',
-    fields: field('Topic', 'topic', { required: true }),
+    fields: [
+      field('Topic', 'topic', { required: true }),
+      field('Name', 'named', { placeholder: 'the topic’s, with _ for . and -' }),
+      checkbox('If a table of that name has rows of another topic, add to them', 'adopts'),
+    ],
     verb: 'Create',
-    async run({ topic }) {
-      const name = topic.replace(/[.-]/g, '_');
+    async run({ topic, named, adopts }) {
+      const name = named.trim() || topic.replace(/[.-]/g, '_');
+      const settings = { name, type: 'iceberg', 'from.topics': topic };
       await get(path`api/v1/topics/${topic}`);
-      await put(`${writerPath(name)}?new=true`, { name, type: 'iceberg', 'from.topics': topic });
+      const [{ notes }] = (await post('ext/connect/v1/probe', settings)).connectors;
+      if (notes.length > 0 && !adopts) throw new Problem(0, { detail: `${notes.join('; ')}.`, hint: 'Choose another name.' });
+      await put(`${writerPath(name)}?new=true`, settings);
       go('tables', { name });
       return `Created the table braid.${name}.`;
     },
@@ -75,8 +83,9 @@ function describe([writer, metadata]) {
         'Table',
         null,
         facts({
-          State: stateOf(writer),
+          State: statusOf(writer),
           Error: writer.error || null,
+          'Dead letters': deadLettersOf(writer),
           Topics: topicLinks(writer),
           Location: metadata?.location,
           Catalog: code(new URL('iceberg', location.href).href),
@@ -114,10 +123,10 @@ async function loadTables() {
 /** @type {Columns<Writer>} */
 const TABLE_COLUMNS = [
   ['Name', ({ name }) => link(name, 'tables', { name })],
-  ['Topics', topicLinks, 'minor'],
-  ['State', stateOf, 'narrow'],
+  ['Topics', topicLinks],
+  ['State', statusOf, 'narrow'],
   ['Lag', ({ lag }) => number(lag), 'figure'],
-  ['Dead letters', ({ dead_letters }) => number(dead_letters), 'figure minor'],
+  ['Dead letters', ({ dead_letters }) => number(dead_letters), 'figure'],
 ];
 
 const tableList = () =>

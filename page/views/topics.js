@@ -2,39 +2,38 @@
 //
 // Topics, their partitions and their settings.
 import { go, link } from '../lib/address.js';
-import { change, get, path, post, remove } from '../lib/api.js';
-import { ask, askToDestroy, checkbox, field, pairsIn } from '../lib/dialog.js';
+import { change, checkOut, get, path, post, remove } from '../lib/api.js';
+import { ask, askToDestroy, askToSet, checkbox, field, withLoaded } from '../lib/dialog.js';
 import { howToConnect } from '../lib/first_client.js';
 import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list } from '../lib/list.js';
 import { live, refreshAll, speedometer } from '../lib/live.js';
+import { objectField } from '../lib/pairs.js';
 import { action, buttonTo, code, figures, heading, headingOf, panel, table } from '../lib/parts.js';
 import { positionOf, POSITIONS } from '../lib/position.js';
 import { session } from '../lib/session.js';
-import { bytes, count, number, rate } from '../lib/words.js';
+import { bytes, count, number, rate, sumOf } from '../lib/words.js';
 import { GROUP_COLUMNS } from './groups.js';
 
 const SHOWN_PARTITIONS = 500;
 const pathOf = (name) => path`api/v1/topics/${name}`;
 
-const create = () =>
-  ask({
+function create() {
+  const settings = objectField('Settings');
+  return ask({
     title: 'New topic',
     fields: [
       field('Name', 'name', { required: true, help: 'It also stores MQTT topics with this first level.' }),
       field('Partitions', 'partitions', { type: 'number', min: 1, value: 1, required: true }),
-      field('Settings', 'config', { rows: 2, placeholder: 'retention.ms=3600000' }),
+      settings,
     ],
     verb: 'Create',
-    async run({ name, partitions, config }) {
-      await post('api/v1/topics', {
-        name,
-        partitions: Number(partitions),
-        config: Object.fromEntries(pairsIn(config)),
-      });
+    async run({ name, partitions }) {
+      await post('api/v1/topics', { name, partitions: Number(partitions), config: settings.read() });
       return `Created ${name}.`;
     },
   });
+}
 
 const destroy = (name) =>
   askToDestroy('Delete', name, 'All its records are deleted too.', async () => {
@@ -61,31 +60,28 @@ const grow = (name, partitions) =>
   });
 
 function trim(name) {
-  let before; // as it was shown: "2h ago" moves on
-  const request = (dry_run) => post(`${pathOf(name)}/trim`, { before, dry_run });
+  const url = `${pathOf(name)}/trim`;
   ask({
     title: `Trim ${name}`,
     fields: field('Delete records before', 'said', { value: '7d ago', help: POSITIONS }),
     async preview({ said }) {
-      before = positionOf(said);
-      return `${count((await request(true)).records, 'record')} would be deleted.`;
+      const { records, partitions } = await post(url, { before: positionOf(said), dry_run: true });
+      return { shown: `${count(records, 'record')} would be deleted.`, plan: partitions };
     },
     verb: 'Trim',
     isDestructive: true,
-    run: async () => `Deleted ${count((await request(false)).records, 'record')}.`,
+    run: async (_, offsets) => `Deleted ${count((await post(url, { offsets })).records, 'record')}.`,
   });
 }
 
-const configure = (name, setting, value) =>
-  ask({
-    title: `Change ${setting}`,
-    fields: field('Value', 'text', { value, help: 'Empty: the broker’s default.' }),
-    verb: 'Change',
-    async run({ text }) {
-      await change(pathOf(name), { config: { [setting]: text || null } });
-      return `Changed ${setting}.`;
-    },
-  });
+const configure = (name, setting) =>
+  withLoaded(checkOut(pathOf(name)), ({ current, save }) =>
+    askToSet({
+      setting,
+      value: current.settings[setting].value,
+      save: (text) => save('PATCH', { config: { [setting]: text } }),
+    }),
+  );
 
 const replicasOf = ({ replicas, in_sync }) =>
   replicas.map((node) => (in_sync.includes(node) ? node : `${node} (not in sync)`)).join(', ');
@@ -99,7 +95,7 @@ function oneTopic(name) {
     return asked.answer;
   }
   const drawFigures = ({ partitions }) => {
-    const sum = (of) => partitions.reduce((total, each) => total + of(each), 0);
+    const sum = (of) => sumOf(partitions.map((each) => (each.end == null ? null : of(each))));
     const appended = sum((each) => each.end);
     return figures({
       Records: number(sum((each) => each.end - each.log_start)),
@@ -116,11 +112,11 @@ function oneTopic(name) {
         table(
           [
             ['Partition', ({ partition }) => partition, 'narrow'],
-            ['Leader', ({ leader }) => `node ${leader}`, 'narrow'],
+            ['Leader', ({ leader }) => (leader == null || leader < 0 ? 'none' : `node ${leader}`), 'narrow'],
             ['Replicas', replicasOf],
-            ['First offset', ({ log_start }) => number(log_start), 'figure minor'],
-            ['Next offset', ({ end }) => number(end), 'figure minor'],
-            ['Stored', (each) => bytes(each.bytes), 'figure minor'],
+            ['First offset', ({ log_start }) => number(log_start), 'figure'],
+            ['Next offset', ({ end }) => number(end), 'figure'],
+            ['Stored', (each) => bytes(each.bytes), 'figure'],
           ],
           partitions.slice(0, SHOWN_PARTITIONS),
         ),
@@ -132,14 +128,15 @@ function oneTopic(name) {
           [
             ['Setting', ([setting]) => setting],
             ['Value', ([, { value }]) => code(value)],
-            ['From', ([, each]) => (each.default ? 'default' : 'this topic'), 'narrow minor'],
+            ['From', ([, each]) => (each.default ? 'default' : 'this topic'), 'narrow'],
             !session.isReader && [
               'Change',
-              ([setting, { value }]) => action('Change', () => configure(name, setting, value), 'quiet'),
+              ([setting]) => action('Change', () => configure(name, setting), 'quiet'),
               'buttons',
             ],
           ],
           Object.entries(settings),
+          'You may not see the settings of this topic.',
         ),
       ),
     ];
@@ -183,12 +180,12 @@ function allTopics() {
       load: (query) => get('api/v1/topics', { ...query, figures: true, internal: internal.control.checked }),
       title: 'All topics',
       aside: internal,
-      shape: [
+      shape: (page) => [
         ['Name', ({ name }) => link(name, 'topics', { name })],
-        ['Partitions', ({ partitions }) => number(partitions), 'figure minor'],
+        ['Partitions', ({ partitions }) => number(partitions), 'figure'],
         ['Records', ({ records }) => number(records), 'figure'],
-        ['Records/s', ({ name, appended }) => rate(speedOf(name, appended)), 'figure minor'],
-        ['Stored', (topic) => bytes(topic.bytes), 'figure minor'],
+        ['Records/s', ({ name, appended }) => rate(speedOf(name, appended, page)), 'figure'],
+        ['Stored', (topic) => bytes(topic.bytes), 'figure'],
       ],
       whenEmpty: howToConnect(
         'There are no topics. Without one, MQTT messages are delivered but not stored.',

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // AMQP's virtual hosts.
-import { get, path, put, remove } from '../lib/api.js';
-import { ask, askToDestroy, choicesOf, field } from '../lib/dialog.js';
+import { checkOut, create, get, path, remove } from '../lib/api.js';
+import { ask, askToDestroy, choicesOf, field, withLoaded } from '../lib/dialog.js';
 import { list } from '../lib/list.js';
 import { adminAction, heading } from '../lib/parts.js';
 import { session } from '../lib/session.js';
@@ -15,8 +15,11 @@ import { session } from '../lib/session.js';
 /** @param {string} name */
 const pathOf = (name) => path`api/vhosts/${name}`;
 
-/** @param {Vhost} [vhost] Without it, the dialog creates one. */
-const edit = (vhost) =>
+/**
+ * @param {{ current?: Vhost, save?: (method: string, body: object) => Promise<unknown> }} [checkedOut] Without it, the
+ *   dialog creates one.
+ */
+const edit = ({ current: vhost, save } = {}) =>
   ask({
     title: vhost ? `Change ${vhost.name}` : 'New virtual host',
     fields: [
@@ -29,11 +32,13 @@ const edit = (vhost) =>
     ],
     verb: vhost ? 'Change' : 'Create',
     async run({ name = vhost?.name, ...values }) {
-      if (!vhost && (await get(pathOf(name)).catch(() => null))) throw new Error(`The virtual host ${name} exists.`);
-      await put(pathOf(name), { ...values, tags: vhost?.tags });
+      await (save ? save('PUT', { ...values, tags: vhost?.tags }) : create(pathOf(name), values));
       return `${vhost ? 'Changed' : 'Created'} ${name}.`;
     },
   });
+
+/** @param {Vhost} vhost */
+const change = ({ name }) => withLoaded(checkOut(pathOf(name)), edit);
 
 /** @param {Vhost} vhost */
 const destroy = ({ name }) =>
@@ -45,9 +50,9 @@ const destroy = ({ name }) =>
 /** @type {() => Columns<Vhost>} */
 const columns = () => [
   ['Name', ({ name }) => name],
-  ['Description', ({ description }) => description || null, 'minor'],
+  ['Description', ({ description }) => description || null],
   ['Default queue type', ({ default_queue_type }) => default_queue_type],
-  session.administers && ['Change', (it) => adminAction('Change', () => edit(it), 'quiet'), 'buttons'],
+  session.administers && ['Change', (it) => adminAction('Change', () => change(it), 'quiet'), 'buttons'],
   session.administers && ['Delete', (it) => adminAction('Delete', () => destroy(it), 'quiet'), 'buttons'],
 ];
 

@@ -9,4 +9,4 @@ braid_client_suite(page SETTINGS security.authentication=required security.admin
   ENVIRONMENT NODE_PATH=${modules}:${CMAKE_SOURCE_DIR}/tests/clients/node
   COMMAND node --test --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/page.test.js)
 set_tests_properties("clients: page" PROPERTIES FIXTURES_REQUIRED "clients_node;clients_browser" LABELS "clients;long"
-  TIMEOUT 900)
+  TIMEOUT 1200)

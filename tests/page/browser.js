@@ -7,6 +7,7 @@ const { execSync } = require('node:child_process');
 const axe = require('axe-core');
 const { chromium } = require('playwright-core');
 const { host, port } = require('support');
+const { findHidden } = require('./hidden');
 
 const ORIGIN = `http://${host}:${port('HTTP')}`;
 const PASSWORD = 'correct-horse'; // everybody's
@@ -14,6 +15,9 @@ const LOOKS = {
   wide: { viewport: { width: 1440, height: 900 }, colorScheme: 'light' },
   narrow: { viewport: { width: 360, height: 740 }, colorScheme: 'dark' },
   'wide-dark': { viewport: { width: 1440, height: 900 }, colorScheme: 'dark' },
+  tablet: { viewport: { width: 768, height: 1024 }, colorScheme: 'light' },
+  small: { viewport: { width: 1024, height: 768 }, colorScheme: 'light' },
+  laptop: { viewport: { width: 1280, height: 800 }, colorScheme: 'light' },
   'narrow-light': { viewport: { width: 360, height: 740 }, colorScheme: 'light' },
 };
 
@@ -21,9 +25,9 @@ const launch = () =>
   chromium.launch({ executablePath: execSync('command -v chromium').toString().trim(), args: ['--disable-gpu'] });
 
 /** Past the page. Throws unless it succeeds. */
-async function api(method, path, body) {
+async function api(method, path, body, origin = ORIGIN) {
   const headers = { Authorization: `Basic ${btoa(`admin:${PASSWORD}`)}`, 'Content-Type': 'application/json' };
-  const response = await fetch(`http://${host}:${port('HTTP')}${path}`, {
+  const response = await fetch(origin + path, {
     method,
     headers,
     body: JSON.stringify(body),
@@ -68,6 +72,10 @@ class Tab {
   async enter(values) {
     const scope = await this.scope();
     for (const [label, value] of Object.entries(values)) {
+      if (Array.isArray(value)) {
+        await this.enterPairs(label, value);
+        continue;
+      }
       const control = scope
         .getByRole(value.choice ? 'combobox' : 'textbox', { name: label, exact: true })
         .or(scope.getByLabel(label, { exact: true }))
@@ -76,9 +84,22 @@ class Tab {
     }
   }
 
+  /** Each is `[name, value]`, or `[name, value, type]`. */
+  async enterPairs(label, pairs) {
+    const scope = await this.scope();
+    for (const [at, [name, value, type]] of pairs.entries()) {
+      const part = (what) => scope.getByLabel(`${label}: ${what}`).nth(at);
+      if ((await part('name').count()) === 0) await this.press(`Add to ${label}`);
+      await part('name').fill(name);
+      if (type) await part('type').selectOption(type);
+      await part('value').fill(value);
+    }
+  }
+
   /** Presses `opener`, fills in the dialog, confirms it, and waits until the page says `outcome`. */
   async act(opener, values, verb, outcome) {
     await this.press(opener);
+    await this.page.locator('dialog[open]').waitFor();
     await this.enter(values);
     await this.press(verb);
     await this.loaded();
@@ -124,21 +145,22 @@ class Tab {
     for (let frame = 0; frame < 3; ++frame) await this.page.evaluate(() => new Promise(requestAnimationFrame));
   }
 
-  /** Nothing has gone wrong, no value is shown as a program's word for "nothing", and nothing sticks out to the side. */
+  /** Nothing has gone wrong, no value is shown as a program's word for "nothing", and nothing is hidden or sticks out. */
   async isSound(name) {
     const { problems, text, isTooWide } = await this.page.evaluate(() => ({
       problems: [...document.querySelectorAll('.problem')].map((each) => each.textContent),
       text: document.body.innerText,
       isTooWide: document.documentElement.scrollWidth > innerWidth,
     }));
+    const hidden = await this.page.evaluate(findHidden);
     if (process.env.BRAID_PICTURES)
       await this.page.screenshot({
         path: `${process.env.BRAID_PICTURES}/${name.replace(/\W+/g, '-')}-${this.lookName ?? 'wide'}.png`,
         fullPage: true,
       });
     assert.deepEqual(
-      { name, problems, isTooWide, mishaps: this.mishaps },
-      { name, problems: [], isTooWide: false, mishaps: [] },
+      { name, hidden, problems, isTooWide, mishaps: this.mishaps },
+      { name, hidden: [], problems: [], isTooWide: false, mishaps: [] },
     );
     assert.doesNotMatch(text, /\b(undefined|null|NaN)\b|\[object/, name);
   }

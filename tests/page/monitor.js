@@ -153,7 +153,7 @@ const CHECKS = {
     await tab.visit('policies');
     await tab.act(
       'New policy',
-      { Name: 'short', Pattern: '^capped$', Definition: 'max-length=1' },
+      { Name: 'short', Pattern: '^capped$', Definition: [['max-length', '1']] },
       'Create',
       'Created short.',
     );
@@ -204,6 +204,7 @@ const CHECKS = {
     const text = () => tab.page.locator('textarea').inputValue();
     assert.match(await text(), /type: jsonl/);
     await tab.enter({ 'Connector, in YAML': 'name: jsonl\ntype: jsonl' });
+    await tab.page.locator('fieldset.options:enabled').waitFor();
     await tab.enter({ 'name (required)': 'archive', 'from.topics': 'hot, orders' });
     assert.equal(await text(), 'name: archive\ntype: jsonl\nfrom.topics: "hot, orders"\n');
     assert.deepEqual(await tab.texts('.numbers'), ['1\n2\n3\n4']);

@@ -10,16 +10,21 @@ const fs = require('node:fs');
 const http = require('node:http');
 const { after, afterEach, before, describe, test } = require('node:test');
 const { eventually, host, order, port } = require('support');
-const { api, launch, Tab, ORIGIN } = require('./browser');
+const { api, launch, Tab, ORIGIN, PASSWORD } = require('./browser');
+const changes = require('./changes');
+const { opensEachExample } = require('./forms');
 const { staysQuickWithMany } = require('./many');
 const monitor = require('./monitor');
 const { threeNodes } = require('./nodes');
+const outages = require('./outages');
 const { device, plant, sender } = require('./plant');
+const truth = require('./truth');
 const { SECTIONS, VIEWS } = require('./views');
+const { showsAllAtEachWidth } = require('./widths');
 
 const IS_LONG = 'BRAID_LONG' in process.env;
 
-describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
+describe('the page', { timeout: IS_LONG ? 1_150_000 : 700_000 }, () => {
   let browser, tab, clients;
   before(async () => {
     browser = await launch();
@@ -35,7 +40,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
   const choose = (text) => tab.page.locator('.rows tr', { hasText: text }).first().click();
   const waitingIn = async (queue) => (await clients.channel.checkQueue(queue)).messageCount;
 
-  test('the binary serves each file as it is, under 150 KB in all when compressed', async (t) => {
+  test('the binary serves each file as it is, under 170 KB in all when compressed', async (t) => {
     const folder = `${__dirname}/../../page`;
     const filesIn = (below) =>
       fs
@@ -55,7 +60,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
     t.diagnostic(`${bytes} bytes`);
     const plain = await fetch(`${ORIGIN}/page/main.js`, { headers: { 'Accept-Encoding': 'gzip;q=0' } });
     assert.equal(plain.headers.get('content-encoding'), null);
-    assert.ok(bytes < 150_000, `${bytes} bytes`);
+    assert.ok(bytes < 170_000, `${bytes} bytes`);
     assert.equal((await fetch(`${ORIGIN}/page/..%2Fdev`)).status, 404);
   });
 
@@ -104,6 +109,9 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
       }
     }
   });
+
+  test('no view hides anything at 360, 768, 1,024 or 1,280 px, and the keyboard reaches each control', () =>
+    showsAllAtEachWidth(tab, clients));
 
   test('the tail shows what comes by any protocol, filters it, and holds still while one is read', async () => {
     await tab.visit('data?topic=sensors');
@@ -240,11 +248,12 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
       .locator('tr', { hasText: /^retention\.ms/ })
       .getByRole('button')
       .click();
+    await tab.sees('Change retention.ms');
     await tab.enter({ Value: '3600000' });
     await tab.press('Change');
     await tab.sees('this topic');
     await tab.visit('data?topic=returns');
-    await tab.act('Publish', { Key: 'k', Value: 'v', Headers: 'a=b=c' }, 'Publish', 'at offset 0');
+    await tab.act('Publish', { Key: 'k', Value: 'v', Headers: [['a', 'b=c']] }, 'Publish', 'at offset 0');
     await choose('Kafka');
     await tab.sees(/^b=c$/, '.message');
     await tab.visit('topics?name=returns');
@@ -255,7 +264,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
 
   test('an exchange and a queue are made, bound, published to, purged, unbound and deleted', async () => {
     await tab.visit('queues');
-    await tab.act('New queue', { Name: 'a/b c', Arguments: 'x-max-length=5' }, 'Create', 'Created a/b c.');
+    await tab.act('New queue', { Name: 'a/b c', Arguments: [['x-max-length', '5']] }, 'Create', 'Created a/b c.');
     await clients.channel.assertQueue('a/b c', { maxLength: 5 });
     await tab.visit('exchanges');
     await tab.act('New exchange', { Name: 'events', Type: { choice: 'topic' } }, 'Create', 'Created events.');
@@ -364,7 +373,10 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
     await tab.sees('There are no connectors.');
   });
 
-  for (const [name, check] of Object.entries(monitor.CHECKS)) test(name, () => check(tab, clients));
+  for (const [name, check] of Object.entries({ ...monitor.CHECKS, ...changes.CHECKS, ...truth.CHECKS }))
+    test(name, () => check(tab, clients));
+
+  test('the form of each connector type shows its example, and edits it', () => opensEachExample(tab));
 
   test('by keyboard alone: a client is found and disconnected, and messages are gone through', async () => {
     const gone = once(await device('night-shift'), 'close');
@@ -511,5 +523,17 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
     await tab.isAccessible('a cluster that is not well');
     await monitor.showsDeadNode(tab);
     await pressForLast('Remove', 'Removed node 3.');
+  });
+
+  test('a cluster with a log-in, whose leaders move and whose nodes fail', async (t) => {
+    const nodes = await threeNodes(PASSWORD);
+    t.after(nodes.end);
+    await nodes.formed();
+    await tab.reload(nodes.origin);
+    await tab.logIn('admin');
+    await t.test('a redrive, a move of offsets and a new connector', () => outages.changesDuringMoves(tab, nodes));
+    await t.test('Drain and Remove say what follows', () => outages.statesConsequences(tab, nodes));
+    await t.test('a frozen node makes no peak', () => outages.showsNoFalsePeak(tab, nodes));
+    await t.test('the console opens without a majority', () => outages.opensWithoutMajority(tab, nodes));
   });
 });

@@ -42,7 +42,8 @@ void list_own_clients(AdminAgent& agent, const calls::ListClients& request, cons
       return;
     const std::string rank =
         request.slow_first ? falling_key(client.unsent_bytes) + falling_key(client.waiting.value_or(0)) : "";
-    pager->offer(rank + node + rising_key(client.id), [&] { return std::move(client); });
+    pager->offer(rank + rising_key(static_cast<std::uint64_t>(client.connected_ms)) + node + rising_key(client.id),
+                 [&] { return std::move(client); });
   };
   walk_clients(agent, false, offer, [&agent, pager, done] {
     calls::ClientsListed listed{{}, pager->total, pager->next().has_value()};

@@ -6,6 +6,7 @@ namespace {
 
 bool describe_entry(caf::actor_id id, const SessionRegistry::Entry& entry, bool with_details, ClientFacts& facts) {
   facts.id = id;
+  facts.source = entry.client;
   facts.connected_ms = entry.since_ms;
   return entry.client && entry.client->describe_client(facts, with_details);
 }

@@ -197,6 +197,7 @@ void see_amqp(const RecordView& record, SeenMessage& message) {
   message.whereabouts.emplace_back("exchange", read.exchange);
   message.whereabouts.emplace_back("routing_key", read.routing_key);
   message.whereabouts.emplace_back("properties", to_json_object(properties));
+  message.whereabouts.emplace_back("encoded_properties", security::to_base64(read.properties));
   if (!message.headers.empty()) return;
   const Json table = to_json_object(properties.headers);
   for (const auto& [name, value] : *table.get<Json::Object>()) {

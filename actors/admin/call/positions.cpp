@@ -26,6 +26,34 @@ std::optional<LogPosition> LogPosition::of(AdminCall& call, std::string_view nam
   return std::nullopt;
 }
 
+std::optional<LogPosition> LogPosition::of_move(AdminCall& call, std::string_view name) {
+  if (!call.given.has("offsets")) return of(call, name, "");
+  std::set<std::pair<std::string, std::int64_t>> seen;
+  const auto is_new = [&seen](const Json& it) {
+    return seen.emplace(it.text("topic"), *it.find("partition")->get<std::int64_t>()).second;
+  };
+  if (call.given.has(name) || call.given.has("partitions") || call.given.has("topic"))
+    call.invalid(fmt::format("'offsets' takes the place of '{}', and of the choice of partitions", name));
+  else if (!std::ranges::all_of(call.given.body().items("offsets"), is_new) || seen.empty())
+    call.invalid("'offsets' is empty, or names a partition twice");
+  else
+    return LogPosition{Is::listed};
+  return std::nullopt;
+}
+
+std::optional<TopicPlace> listed_place(AdminCall& call, const TopicRef& topic, const Json& item) {
+  const std::int64_t partition = *item.find("partition")->get<std::int64_t>();
+  if (item.find("topic_id") && item.text("topic_id") != format_topic_id(topic->id))
+    call.fail(412, "out_of_date", "the topic has been deleted and created again");
+  else if (partition >= std::ssize(topic->partitions))
+    call.fail(Errc::unknown_partition, fmt::format("the topic has no partition {}", partition));
+  else
+    return TopicPlace{.topic = topic,
+                      .partition = static_cast<std::int32_t>(partition),
+                      .at = Offset(*item.find("to")->get<std::int64_t>())};
+  return std::nullopt;
+}
+
 TopicRef find_topic(AdminCall& call, const std::string& name) {
   TopicRef topic = ClientTopics(call.services.directory).find(whole_name(call.caller.tenant(), name));
   if (!topic) call.fail(Errc::unknown_topic, "there is no topic '" + name + "'");
@@ -76,10 +104,14 @@ void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition positi
       if (!logs[i].is_known) return call.fail(Errc::not_leader, "a partition has no reachable leader");
       place.start = logs[i].start;
       place.end = logs[i].end;
+      if (position.is == Is::listed && place.at > place.end)
+        return call.fail(412, "out_of_date",
+                         fmt::format("partition {} ends before the offset {}", place.partition, place.at.value));
       const auto from = [&](Offset otherwise) {
         return std::clamp(place.base.value_or(otherwise), place.start, place.end).value;
       };
       const std::int64_t at = position.is == Is::start     ? place.start.value
+                              : position.is == Is::listed  ? place.at.value
                               : position.is == Is::offset  ? position.value
                               : position.is == Is::back    ? from(place.end) - position.value
                               : position.is == Is::forward ? from(place.start) + position.value

@@ -8,12 +8,14 @@
 namespace braid {
 
 struct LogPosition {
-  enum class Is : std::uint8_t { start, end, offset, back, forward, time };
+  enum class Is : std::uint8_t { start, end, offset, back, forward, time, listed };
   Is is = Is::start;
   std::int64_t value = 0;
 
   /// Of the call's parameter or field. Nothing: it is none, and that is answered.
   static std::optional<LogPosition> of(AdminCall& call, std::string_view name, std::string_view otherwise);
+  /// Likewise, or `listed` if the call has "offsets" instead: then each place brings its own.
+  static std::optional<LogPosition> of_move(AdminCall& call, std::string_view name);
 };
 
 struct TopicPlace {
@@ -32,6 +34,9 @@ TopicRef find_topic(AdminCall& call, const std::string& name);
 /// Those that the call names by "partition" or "partitions", or all. Nothing: one is not there, or they are more than
 /// `most`, and that is answered.
 std::optional<std::vector<TopicPlace>> places_of(AdminCall& call, const TopicRef& topic, std::size_t most);
+/// The place of one item of "offsets", as a dry run has returned it. Nothing: the topic has been recreated or lacks
+/// the partition, and that is answered.
+std::optional<TopicPlace> listed_place(AdminCall& call, const TopicRef& topic, const Json& item);
 /// Fills in where each log begins and ends, and where the position is in it. The call keeps `places`.
 void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition position, AdminAgent::Then then);
 

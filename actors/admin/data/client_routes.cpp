@@ -22,6 +22,7 @@ Json::Object client_json(const calls::ListedClient& listed, const SessionMap& se
     for (const auto& [filter, qos] : at->second.filters) client.filters.push_back(filter);
   }
   Json::Object object{{"id", listed.id},
+                      {"node", parse_integer(listed.id.substr(0, listed.id.find('-'))).value_or(0)},
                       {"protocol", listed.protocol},
                       {"client_id", client.client_id},
                       {"user", client.user},

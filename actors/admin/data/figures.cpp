@@ -239,7 +239,7 @@ void gather_partitions(AdminCall& call, const std::shared_ptr<Gathered>& gathere
 
 void add_up_lags(Gathered& gathered, const security::Rights& rights) {
   std::erase_if(gathered.lags, [&](const GroupLag& lag) {
-    return !rights.decide(Verb::describe, {Kind::topic, lag.topic});
+    return lag.committed.value < 0 || !rights.decide(Verb::describe, {Kind::topic, lag.topic});
   });
   for (const GroupLag& lag : gathered.lags) {
     if (gathered.sums.empty() || gathered.sums.back().group != lag.group || gathered.sums.back().topic != lag.topic)

@@ -57,10 +57,17 @@ struct GroupSum {
 };
 
 /// With an answer when that fails.
-void measure(AdminCall& call, GroupList groups, bool with_ages, std::function<void(std::shared_ptr<GroupLags>)> then) {
-  measure_groups(&call, std::move(groups), with_ages, [&call, then](Result<GroupLags, AdminError> lags) {
+void measure(AdminCall& call, GroupList groups, bool with_ages, std::function<void(std::shared_ptr<GroupLags>)> then,
+             AssignedTopics assigned = {}) {
+  const auto measured = [&call, then](Result<GroupLags, AdminError> lags) {
     lags ? then(call.share<GroupLags>(std::move(*lags))) : call.fail(lags.error().code, lags.error().text);
-  });
+  };
+  measure_groups(&call, std::move(groups), with_ages, measured, std::move(assigned));
+}
+
+void add_assigned(AssignedTopics& assigned, const GroupFacts& facts) {
+  for (const GroupFacts::Member& member : facts.members)
+    for (const auto& each : member.assigned) assigned[facts.group.group].insert(each.first);
 }
 
 // -- the list ---------------------------------------------------------------------------------------------------------
@@ -71,6 +78,7 @@ struct GroupPage {
   std::string topic;
   bool by_lag = false;
   GroupList groups = {};
+  AssignedTopics assigned = {};
 
   /// As Kafka has it: who may describe the cluster sees all that are not forbidden.
   void keep_wanted() {
@@ -100,7 +108,8 @@ void show_groups(AdminCall& call, const std::shared_ptr<GroupPage>& page) {
                                                                             const AdminAgent::Then& next) mutable {
     GroupSum& sum = at++->second;
     if (sum.group.state == GroupState::empty) return next();
-    describe_group(call, sum.group.group, [&sum, next](const GroupFacts& facts) {
+    describe_group(call, sum.group.group, [&sum, page, next](const GroupFacts& facts) {
+      add_assigned(page->assigned, facts);
       sum.members = facts.members.size();
       next();
     });
@@ -116,7 +125,8 @@ void show_groups(AdminCall& call, const std::shared_ptr<GroupPage>& page) {
       return list;
     });
   };
-  call.one_by_one(page->groups.size(), count_members, [=, &call] { measure(call, page->groups, true, answer); });
+  call.one_by_one(page->groups.size(), count_members,
+                  [=, &call] { measure(call, page->groups, true, answer, page->assigned); });
 }
 
 void page_groups(AdminCall& call) {
@@ -188,10 +198,13 @@ Json group_json(const security::Rights& rights, const GroupFacts& facts, const G
     sum.add(rights, lag);
     const auto said = visible_topic(rights, lag.topic);
     if (!said) continue;
-    Json::Object object{
-        {"topic", *said},       {"partition", lag.partition},     {"committed", lag.committed.value},
-        {"end", lag.end.value}, {"lag", count_json(lag.records)}, {"lag_seconds", seconds_json(lag.age_ms)},
-        {"member", Json()}};
+    Json::Object object{{"topic", *said},
+                        {"partition", lag.partition},
+                        {"committed", lag.committed.value < 0 ? Json() : Json(lag.committed.value)},
+                        {"end", lag.end.value},
+                        {"lag", count_json(lag.records)},
+                        {"lag_seconds", seconds_json(lag.age_ms)},
+                        {"member", Json()}};
     if (const auto reader = readers.find({lag.topic, lag.partition}); reader != readers.end())
       object.back().second = reader->second;
     offsets.push_back(std::move(object));
@@ -207,13 +220,16 @@ void show_group(AdminCall& call) {
   describe_group(call, group.name, [&call](GroupFacts& found) {
     if (found.group.state == GroupState::dead) return refuse_group(call, ErrorCode::group_id_not_found);
     const auto facts = call.share<GroupFacts>(std::move(found));
-    measure(call, {facts->group}, true, [&call, facts](const std::shared_ptr<GroupLags>& lags) {
+    AssignedTopics assigned;
+    add_assigned(assigned, *facts);
+    const auto answer = [&call, facts](const std::shared_ptr<GroupLags>& lags) {
       const auto shard = call.services.is_replicated()
                              ? find_coordinator_shard(call.services, kOffsetsTopic, facts->group.group)
                              : std::nullopt;
       call.answer(made_elsewhere(
           [facts, lags, shard, rights = call.caller.rights()] { return group_json(rights, *facts, *lags, shard); }));
-    });
+    };
+    measure(call, {facts->group}, true, answer, std::move(assigned));
   });
 }
 
@@ -242,6 +258,7 @@ void commit_seek(AdminCall& call, const std::shared_ptr<Seek>& seek) {
     Json::Array offsets;
     for (const TopicPlace& place : seek->places) {
       Json::Object object{{"topic", name_within(tenant, place.topic->name).value()},
+                          {"topic_id", format_topic_id(place.topic->id)},
                           {"partition", place.partition},
                           {"to", place.at.value},
                           {"lag", place.end.value - place.at.value},
@@ -252,7 +269,8 @@ void commit_seek(AdminCall& call, const std::shared_ptr<Seek>& seek) {
     return Json::Object{{"offsets", std::move(offsets)}, {"applied", applies}};
   });
   if (!applies) return call.answer(report);
-  call.caller.note_change("seek " + to_string(Resource{Kind::group, call.names[0]}) + " to " + call.given.text("to"));
+  call.caller.note_change("seek " + to_string(Resource{Kind::group, call.names[0]}) + " to " +
+                          (call.given.has("to") ? call.given.text("to") : "the given offsets"));
   CommitOffsets commit;
   commit.group = seek->group.name;
   commit.of_share_group = seek->of_share_group;
@@ -279,6 +297,12 @@ bool choose_places(AdminCall& call, Seek& seek, const OffsetsFetched& fetched) {
       if (const auto at = known.find({place.topic->name, place.partition});
           at != known.end() && at->second.offset.value >= 0)
         place.base = at->second.offset;
+    const auto listed = call.given.body().items("offsets");
+    for (std::size_t i = 0; i < listed.size(); ++i) {
+      const std::optional<Offset> base = seek.places[i].base;
+      if (const Json* from = listed[i].find("from"); from && *from != (base ? Json(base->value) : Json()))
+        return call.fail(412, "out_of_date", "the group has committed other offsets meanwhile"), false;
+    }
     return true;
   }
   if (fetched.offsets.size() > Seek::kMostPartitions) {
@@ -297,21 +321,35 @@ bool choose_places(AdminCall& call, Seek& seek, const OffsetsFetched& fetched) {
   return !seek.places.empty();
 }
 
+/// Adds the places that the call names by "topic" or "offsets". False: that is not possible, and is answered.
+bool add_named_places(AdminCall& call, Seek& seek) {
+  const auto open = [&call](const std::string& said) {
+    return call.allow(Verb::read, {Kind::topic, said}) ? find_topic(call, said) : nullptr;
+  };
+  if (call.given.has("topic")) {
+    const TopicRef topic = open(call.given.text("topic"));
+    auto places = topic ? places_of(call, topic, Seek::kMostPartitions) : std::nullopt;
+    if (places) seek.places = std::move(*places);
+    return places.has_value();
+  }
+  if (call.given.has("partitions")) return call.invalid("'partitions' requires a topic", "set 'topic'"), false;
+  if (call.given.body().items("offsets").size() > Seek::kMostPartitions)
+    return call.invalid(fmt::format("'offsets' has more than {} items", Seek::kMostPartitions)), false;
+  for (const Json& each : call.given.body().items("offsets")) {
+    const TopicRef topic = open(each.text("topic"));
+    const auto place = topic ? listed_place(call, topic, each) : std::nullopt;
+    if (!place) return false;
+    seek.places.push_back(*place);
+  }
+  return true;
+}
+
 void seek_group(AdminCall& call) {
   const auto seek = call.share<Seek>();
-  const auto position = open_group(call, Verb::read, seek->group) ? LogPosition::of(call, "to", "") : std::nullopt;
-  if (!position) return;
-  FetchOffsets fetch{seek->group.name, !call.given.has("topic"), {}};
-  if (!fetch.all) {
-    const std::string said = call.given.text("topic");
-    const TopicRef topic = call.allow(Verb::read, {Kind::topic, said}) ? find_topic(call, said) : nullptr;
-    auto places = topic ? places_of(call, topic, Seek::kMostPartitions) : std::nullopt;
-    if (!places) return;
-    seek->places = std::move(*places);
-    for (const TopicPlace& place : seek->places) fetch.keys.push_back({topic->name, place.partition});
-  } else if (call.given.has("partitions")) {
-    return call.invalid("'partitions' requires a topic", "set 'topic'");
-  }
+  const auto position = open_group(call, Verb::read, seek->group) ? LogPosition::of_move(call, "to") : std::nullopt;
+  if (!position || !add_named_places(call, *seek)) return;
+  FetchOffsets fetch{seek->group.name, seek->places.empty(), {}};
+  for (const TopicPlace& place : seek->places) fetch.keys.push_back({place.topic->name, place.partition});
   describe_group(call, seek->group.name, [=, &call](const GroupFacts& facts) mutable {
     if (!facts.members.empty() && !call.given.flag("dry_run")) return refuse_group(call, ErrorCode::non_empty_group);
     fetch.of_share_group = seek->of_share_group = facts.group.kind == GroupKind::share;
@@ -327,7 +365,7 @@ constexpr AdminRoute kGroupRoutes[] = {
     {"GET", "/api/v1/groups", kLogIn, task<page_groups>},
     {"GET", "/api/v1/groups/*", kLogIn, task<show_group>},
     {"DELETE", "/api/v1/groups/*", kLogIn, task<remove_group>},
-    {"POST", "/api/v1/groups/*/seek", kLogIn, task<seek_group>, AdminRoute::Body::needed},
+    {"POST", "/api/v1/groups/*/seek", kLogIn, task<seek_group>, AdminRoute::Body::needed, 1 << 20},
 };
 
 }  // namespace

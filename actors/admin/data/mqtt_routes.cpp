@@ -89,6 +89,12 @@ std::string filter_of(const AdminCall& call) {
   return call.given.has("name") ? call.given.text("name") : "#";
 }
 
+void find_storing_topic(AdminCall& call) {
+  const TopicRef topic = call.services.routes.topic_for(call.given.text("name"), call.services.directory);
+  const bool is_seen = topic && call.caller.may(Verb::describe, {Kind::topic, topic->name});
+  call.answer(Json::Object{{"topic", is_seen ? Json(topic->name) : Json()}});
+}
+
 // -- retained ---------------------------------------------------------------------------------------------------------
 
 /// The next level below a name. The index knows no order and no counts, so all that lies below is looked at.
@@ -383,6 +389,7 @@ void publish_to_name(AdminCall& call) {
 }
 
 constexpr AdminRoute kMqttRoutes[] = {
+    {"GET", "/api/v1/mqtt/storage", kLookAtCluster, task_of_any_node<find_storing_topic>},
     {"GET", "/api/v1/mqtt/names", kLogIn, task<list_names>},
     {"GET", "/api/v1/mqtt/retained", kLogIn, task<list_retained>},
     {"GET", "/api/v1/mqtt/tail", kLogIn, task<tail_names>},

@@ -73,14 +73,19 @@ void alter_topic(AdminCall& call) {
 
 void trim_topic(AdminCall& call) {
   constexpr std::size_t most_partitions = 10'000;
-  const auto position = LogPosition::of(call, "before", "");
+  const auto position = LogPosition::of_move(call, "before");
   const TopicRef topic = position ? find_topic(call, call.names[0]) : nullptr;
   if (!topic) return;
   if (topic->internal) return call.invalid("the topic belongs to the broker");
   if (topic->settings.compacts() && !topic->settings.deletes_old())
     return call.invalid("records of this topic are removed only by compaction", "add delete to its cleanup.policy");
-  auto wanted = places_of(call, topic, most_partitions);
+  auto wanted = call.given.has("offsets") ? std::vector<TopicPlace>() : places_of(call, topic, most_partitions);
   if (!wanted) return;
+  for (const Json& each : call.given.body().items("offsets")) {
+    const auto place = listed_place(call, topic, each);
+    if (!place) return;
+    wanted->push_back(*place);
+  }
   const auto places = call.share<std::vector<TopicPlace>>(std::move(*wanted));
   const bool applies = !call.given.flag("dry_run");
   const auto trim_one = [&call, places](std::size_t i, const AdminAgent::Then& next) {
@@ -94,8 +99,10 @@ void trim_topic(AdminCall& call) {
     Json::Array partitions;
     std::int64_t records = 0;
     for (const TopicPlace& place : *places) {
-      partitions.push_back(
-          Json::Object{{"partition", place.partition}, {"from", place.start.value}, {"to", place.at.value}});
+      partitions.push_back(Json::Object{{"partition", place.partition},
+                                        {"from", place.start.value},
+                                        {"to", place.at.value},
+                                        {"topic_id", format_topic_id(place.topic->id)}});
       records += place.at.value - place.start.value;
     }
     return Json::Object{{"partitions", std::move(partitions)}, {"records", records}, {"applied", applies}};
@@ -107,7 +114,12 @@ void trim_topic(AdminCall& call) {
 
 constexpr AdminRoute kTopicChangeRoutes[] = {
     {"PATCH", "/api/v1/topics/*", kLogIn, task_of_any_node<alter_topic>, AdminRoute::Body::needed},
-    {"POST", "/api/v1/topics/*/trim", {Need::Of::topic, Verb::remove}, task<trim_topic>, AdminRoute::Body::needed},
+    {"POST",
+     "/api/v1/topics/*/trim",
+     {Need::Of::topic, Verb::remove},
+     task<trim_topic>,
+     AdminRoute::Body::needed,
+     1 << 20},
 };
 
 }  // namespace

@@ -96,9 +96,10 @@ void offer_groups(Progress& it, const GroupLags& lags) {
   for (auto lag = lags.begin(); lag != lags.end();) {
     const std::string& group = lag->group;
     std::uint64_t partitions = 0, appended = 0, committed = 0, behind = 0;
-    for (; lag != lags.end() && lag->group == group; ++lag, ++partitions) {
+    for (; lag != lags.end() && lag->group == group; ++lag) {
+      partitions += lag->committed.value < 0 ? 1 : 2;  // A first commit is no rate either.
       appended += to_count(lag->end);
-      committed += to_count(lag->committed);
+      committed += to_count(std::max(lag->committed, Offset(0)));
       behind += lag->records;
     }
     it.ranking->offer({group, ""}, partitions, {appended, committed, behind});

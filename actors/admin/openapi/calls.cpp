@@ -44,7 +44,8 @@ constexpr NamedShape kNamedShapes[] = {
     {"Message",
      "{protocol:'mqtt'|'kafka'|'amqp'|null timestamp:int|null key:text|null key_encoding:Encoding value:text|null "
      "value_encoding:Encoding value_bytes:int truncated:bool headers:[Header] topic?:text partition?:int offset?:int "
-     "name?:text qos?:int retain?:bool exchange?:text routing_key?:text properties?:object id?:text redelivered?:bool "
+     "name?:text qos?:int retain?:bool exchange?:text routing_key?:text properties?:object encoded_properties?:text "
+     "id?:text redelivered?:bool "
      "deliveries?:int death?:{queue:text reason:text count:int exchange:text routing_key:text time:int} "
      "decoded?:{schema_id?:int schema_type?:text json?:text error?:text}}",
      "A message from any topic or queue, with the fields that its origin provides. decoded: the value decoded by its "
@@ -59,12 +60,12 @@ constexpr NamedShape kNamedShapes[] = {
      "lag:int|null lag_seconds:number|null last_commit:int|null}",
      "A group. lag_seconds: the age of its oldest unread batch"},
     {"Client",
-     "{id:text protocol:'mqtt'|'kafka'|'amqp'|'rocketmq' "
+     "{id:text node:int protocol:'mqtt'|'kafka'|'amqp'|'rocketmq' "
      "client_id:text user:text tenant:text peer:text encrypted:bool "
      "connected_at:int unsent_bytes:int version?:text software?:text vhost?:text keep_alive_seconds?:int "
      "subscriptions?:int waiting?:int in_flight?:int dropped?:int channels?:int consumers?:int session?:bool "
      "late_ms?:int}",
-     "A connection of this node"},
+     "A connection"},
     {"Session",
      "{client_id:text tenant:text connected:bool client:text|null expiry_seconds:int|null away_since:int|null "
      "subscriptions:int waiting:int will:bool shard:int}",
@@ -160,7 +161,7 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"after", "The cursor: the value of next in the previous page"},
     {"keep_connections", "Connections that were opened with the previous password, token or key stay open"},
     {"limit", "Maximum number of items"},
-    {"search", "Text that the name must contain"},
+    {"search", "Text that the name must contain, in upper or lower case"},
     {"prefix", "A prefix of the name"},
     {"seconds", "How far back the history goes (default 3600)"},
     {"stats", "Include record counts and sizes"},
@@ -171,6 +172,10 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"from", "A position (start, end, an offset, -N, +N, @ and a time). For an ACL, an address range"},
     {"before", "A position: start, end, an offset, -N from the end, +N from the start, @ and a time"},
     {"to", "For a seek, a position, where -N and +N count from the committed offset. For a redrive, a queue"},
+    {"offsets",
+     "In place of a position: the list that a dry run has returned. The response is 412 if it is out of date"},
+    {"until", "The value that a dry run has returned. Messages that have arrived since then stay"},
+    {"encoded_properties", "AMQP's property list in base64, which keeps each header's type and bytes"},
     {"where", "Only messages that match this SQL condition, such as payload.t > 30"},
     {"contains", "Only messages with this text in their key, name, value or headers"},
     {"header", "Only messages with the header NAME, or NAME=VALUE"},
@@ -229,8 +234,9 @@ constexpr CallText kTopicsCalls[] = {
      "{config?:map(text|int|null) partitions?:int(1..2147483647) dry_run?:bool}"},
     {"DELETE /api/v1/topics/{topic}", "Deletes a topic and its messages", "{deleted:text}"},
     {"POST /api/v1/topics/{topic}/trim", "Deletes a topic's records before a position",
-     "{partitions:[{partition:int from:int to:int}] records:int applied:bool}", "",
-     "{before:text partitions?:[int(0..)] dry_run?:bool}"},
+     "{partitions:[{partition:int from:int to:int topic_id:text}] records:int applied:bool}", "",
+     "{before?:text partitions?:[int(0..)] offsets?:[{partition:int(0..) to:int(0..) from?:int topic_id?:text}] "
+     "dry_run?:bool}"},
     {"GET /api/v1/topics/{topic}/messages", "A page of a topic's messages, oldest first",
      "{messages:[Message] next:text at_end:bool scanned:int}",
      "{from?:text after?:text partition?:int(0..) limit?:int(1..1000) ..Picking}"},
@@ -249,15 +255,18 @@ constexpr CallText kGroupsCalls[] = {
      "{..Paging topic?:text sort?:'name'|'lag'}"},
     {"GET /api/v1/groups/{group}", "A group, its members and its offsets",
      "{group:Group shard?:int members:[{id:text instance:text|null client_id:text host:text assigned:map([int])}] "
-     "offsets:[{topic:text partition:int committed:int end:int lag:int lag_seconds:number member:text|null}] "
+     "offsets:[{topic:text partition:int committed:int|null end:int lag:int lag_seconds:number member:text|null}] "
      "..Partial}"},
     {"POST /api/v1/groups/{group}/seek", "Moves the offsets of a group without members to a position",
-     "{offsets:[{topic:text partition:int from:int|null to:int lag:int}] applied:bool}", "",
-     "{to:text topic?:text partitions?:[int(0..)] dry_run?:bool}"},
+     "{offsets:[{topic:text topic_id:text partition:int from:int|null to:int lag:int}] applied:bool}", "",
+     "{to?:text topic?:text partitions?:[int(0..)] offsets?:[{topic:text partition:int(0..) to:int(0..) from?:int|null "
+     "topic_id?:text lag?:int}] dry_run?:bool}"},
     {"DELETE /api/v1/groups/{group}", "Deletes a group without members", "{deleted:text}"},
 };
 
 constexpr CallText kMqttCalls[] = {
+    {"GET /api/v1/mqtt/storage", "The topic that stores the messages of an MQTT topic", "{topic:text|null}",
+     "{name?:text}"},
     {"GET /api/v1/mqtt/names", "The next level of the tree of MQTT topics with retained messages",
      "{names:[{name:text level:text retained:bool below:int}] complete:bool ..Page}", "{under?:text ..Paging}"},
     {"GET /api/v1/mqtt/retained", "A page of retained messages, in no order", "{messages:[Message] next?:text}",
@@ -299,8 +308,8 @@ constexpr CallText kQueuesCalls[] = {
      "{limit?:int(1..) ..Picking}"},
     {"POST /api/v1/queues/{vhost}/{queue}/redrive",
      "Sends dead letters back to their original queues, or all messages to one queue",
-     "{moved:int skipped:int to:map(int) more:bool applied:bool}", "",
-     "{ids?:[text] to?:text limit?:int(1..) dry_run?:bool}"},
+     "{moved:int skipped:int to:map(int) more:bool applied:bool until:text}", "",
+     "{ids?:[text] to?:text until?:text limit?:int(1..) dry_run?:bool}"},
     {"GET /api/v1/exchanges", "A page of exchanges", "{exchanges:[Exchange] ..Page}", "{..Paging vhost?:text}"},
     {"GET /api/v1/bindings", "A page of bindings", "{bindings:[Binding] ..Page}",
      "{..Paging vhost?:text source?:text destination?:text}"},
@@ -342,7 +351,8 @@ constexpr CallText kClusterCalls[] = {
 
 constexpr CallText kAccessCalls[] = {
     {"GET /api/v1/session", "The current user and its permissions",
-     "{user:text tenant:text roles:[text] login_needed:bool may:{administer:bool describe_cluster:bool}}"},
+     "{user:text tenant:text roles:[text] login_needed:bool authentication:'off'|'optional'|'required' "
+     "may:{administer:bool administer_tenant:bool describe_cluster:bool}}"},
     {"POST /api/v1/session", "Logs in, and sets a session cookie", "{user:text}", "", "", "201"},
     {"DELETE /api/v1/session", "Logs out"},
     {"POST /api/v1/session/password",
@@ -436,7 +446,8 @@ constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
     {"DELETE /api/exchanges/{vhost}/{exchange}", "Deletes an exchange", "", "{if-unused?:bool}"},
     {"POST /api/exchanges/{vhost}/{exchange}/publish", "Publishes a message, and waits for its confirm",
      "{routed:bool}", "",
-     "{routing_key:text payload:text payload_encoding?:'string'|'base64' properties?:object|[any]}"},
+     "{routing_key:text payload:text payload_encoding?:'string'|'base64' properties?:object|[any] "
+     "encoded_properties?:text}"},
     {"GET /api/bindings /api/bindings/{vhost} /api/queues/{vhost}/{queue}/bindings "
      "/api/exchanges/{vhost}/{exchange}/bindings/source /api/exchanges/{vhost}/{exchange}/bindings/destination "
      "/api/bindings/{vhost}/e/{source}/q/{destination} /api/bindings/{vhost}/e/{source}/e/{destination}",
@@ -644,6 +655,12 @@ bool is_paged(std::string_view method, std::string_view path) {
 
 bool has_entity_tag(std::string_view path) {
   return std::ranges::count(kTaggedPaths, path) != 0;
+}
+
+bool can_require_new(std::string_view method, std::string_view path) {
+  constexpr std::string_view kPaths[] = {"/api/vhosts/*", "/api/policies/*/*", "/api/operator-policies/*/*",
+                                         "/api/queues/*/*", "/api/exchanges/*/*"};
+  return method == "PUT" ? std::ranges::count(kPaths, path) != 0 : method == "POST" && path == "/subjects/*/versions";
 }
 
 std::string_view meaning_of(std::string_view name) {

@@ -34,6 +34,8 @@ FoundCall find_call(std::string_view method, std::string_view path);
 bool is_paged(std::string_view method, std::string_view path);
 /// Whether its GET gives an ETag, which its changes take as If-Match.
 bool has_entity_tag(std::string_view path);
+/// Whether the call creates or else changes something, and takes `If-None-Match: *` to do only the first.
+bool can_require_new(std::string_view method, std::string_view path);
 
 /// Parameters and fields mean the same wherever they stand. Empty: its name says it all.
 std::string_view meaning_of(std::string_view name);

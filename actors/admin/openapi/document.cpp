@@ -119,6 +119,10 @@ Json operation_of(const AdminRoute& route, const FoundCall& call) {
     parameters.push_back(
         with_meaning(Json::Object{{"name", "If-Match"}, {"in", "header"}, {"schema", schema_of("text")}},
                      "The ETag from this path's GET. The response is 412 if it has changed"));
+  if (can_require_new(route.method, route.path))
+    parameters.push_back(
+        with_meaning(Json::Object{{"name", "If-None-Match"}, {"in", "header"}, {"schema", schema_of("'*'")}},
+                     "Only creates. The response is 412 if the resource exists"));
   if (!parameters.empty()) operation.emplace_back("parameters", std::move(parameters));
   if (route.body != AdminRoute::Body::none)
     operation.emplace_back("requestBody", body_of(text.body, route.body == AdminRoute::Body::needed));

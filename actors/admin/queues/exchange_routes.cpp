@@ -13,6 +13,7 @@
 #include "actors/vhosts/message_record.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "config/units.hpp"
+#include "security/crypto.hpp"
 
 namespace braid {
 namespace {
@@ -259,6 +260,11 @@ void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost,
   if (!exchange) return refuse(call, exchange.error());
   const amqp::Routed routed = access.route(*exchange, {key, properties});
   if (!access.publish({key, properties}, routed)) return refuse(call, access.refusal());
+  for (const amqp::QueueNumber queue : routed.queues)
+    if (const std::string_view name = vhost.topology().queue_name(queue);
+        vhost.place(queue).type == amqp::QueueType::stream &&
+        !call.services.directory.find(amqp::stream_topic(vhost.name(), name)))
+      return call.invalid(fmt::format("the topic of the stream '{}' was deleted; declare the stream again", name));
   amqp::MessageRecordEncoder::Publish message{
       judged.exchange(), key, encoded.view(), properties.expiration, {&body, 1}};
   message.own_stream = routed.left_out;
@@ -278,6 +284,10 @@ void publish_in(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, a
   if (given && !is_soon_written(*given)) return call.invalid("the properties are too many or too long");
   PropertiesOfJson read{given ? *given : none};
   amqp::BasicProperties::describe(read);
+  const auto copied = security::from_base64(call.given.text("encoded_properties"));
+  if (call.given.has("encoded_properties") &&
+      (given || !copied || decode_properties(*copied, amqp::stored_limits, read.properties)))
+    return call.invalid("'encoded_properties' must be those of a message, and takes the place of 'properties'");
   const amqp::BasicProperties& properties = read.properties;
   const std::string_view body = payload->value();
   if (std::string problem = publish_problem(call, read, key, body.size()); !problem.empty())

@@ -12,6 +12,7 @@
 #include "actors/admin/queues/queue_rows.hpp"
 #include "actors/admin/queues/queued_message.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "security/text.hpp"
 
 namespace braid {
 namespace {
@@ -45,9 +46,20 @@ class Redrive {
         stretches_.push_back({one->first, one->second, Offset(one->second.value + 1), true});
     }
     if (call_.given.has("ids")) return go_on();
-    measure_logs_of(call_, source_, [this](const std::vector<AdminAgent::LogFigures>& measured) {
-      for (const AdminAgent::LogFigures& log : measured)
-        if (log.start < log.end) stretches_.push_front({priority_of(log.partition), log.start, log.end, false});
+    std::map<std::uint8_t, Offset> ends;
+    until_ = call_.given.text("until");
+    for (std::string_view rest = until_; !rest.empty();) {
+      const auto end = parse_message_id(security::take_until(rest, '_'));
+      if (!end) return call_.invalid("'until' is not what a dry run has returned");
+      ends.insert(*end);
+    }
+    measure_logs_of(call_, source_, [this, ends](const std::vector<AdminAgent::LogFigures>& measured) mutable {
+      for (const AdminAgent::LogFigures& log : measured) {
+        const std::uint8_t priority = priority_of(log.partition);
+        if (!call_.given.has("until")) until_.append(until_.empty() ? "" : "_").append(message_id(priority, log.end));
+        const Offset end = call_.given.has("until") ? std::min(log.end, ends[priority]) : log.end;
+        if (log.start < end) stretches_.push_front({priority, log.start, end, false});
+      }
       go_on();
     });
   }
@@ -179,6 +191,7 @@ class Redrive {
                               {"skipped", count_json(skipped_)},
                               {"to", std::move(to)},
                               {"more", !stretches_.empty()},
+                              {"until", until_},
                               {"applied", !call_.given.flag("dry_run")}});
   }
   void fail(const std::string& why, Errc error = Errc::storage_failed) {
@@ -190,6 +203,7 @@ class Redrive {
   amqp::Access& access_;
   amqp::VhostView& vhost_;  ///< which `access_` holds
   const amqp::QueuePlace source_;
+  std::string until_;  ///< The id behind the last message to look at, for each priority.
   std::deque<Stretch> stretches_;
   std::vector<Parcel> parcels_;
   std::shared_ptr<const void> reservation_;  ///< of these

@@ -3,7 +3,9 @@
 
 #include <set>
 
+#include "actors/admin/call/clients.hpp"
 #include "actors/sessions/clients.hpp"
+#include "model/tenant.hpp"
 
 namespace braid {
 namespace {
@@ -45,23 +47,31 @@ void ask_registry(AdminAgent& agent, std::size_t loop, const mqtt::NameClients& 
 void identify_here(AdminAgent& agent, const calls::IdentifyClients& request,
                    const TakeReply<calls::IdentifyClients>& done) {
   const auto found = std::make_shared<calls::ClientsIdentified>();
+  const auto ask_connection = [request, found](const ClientFacts& client) {
+    const std::uint64_t number = client_number(whole_client_id(client.tenant, client.client_id));
+    if (!std::ranges::binary_search(request.numbers, number)) return;
+    if (std::string why = client.source->why_denied(request.topic); !why.empty())
+      found->denials[number] = std::move(why);
+  };
   agent.one_by_one(
       agent.services.clients.size(),
       [&agent, request, found](std::size_t loop, const AdminAgent::Then& next) {
         ask_registry(agent, loop, {request.numbers, 0}, found, next);
       },
-      [found, done] { done(*found); });
+      [=, &agent] { walk_clients(agent, false, ask_connection, [found, done] { done(*found); }); });
 }
 
-void identify_clients(AdminAgent& agent, const std::shared_ptr<Subscribers>& found, const AdminAgent::Then& done) {
+void identify_clients(AdminAgent& agent, const std::string& topic, const std::shared_ptr<Subscribers>& found,
+                      const AdminAgent::Then& done) {
   std::set<std::uint64_t> numbers;
   for (const auto& match : found->listed.matches)
     if (match.shared.empty()) numbers.insert(match.client);
   if (numbers.empty()) return done();
   const auto add = [found](NodeId, const calls::ClientsIdentified& identified) {
     for (const std::string& id : identified.client_ids) found->client_ids[client_number(id)] = id;
+    found->denials.insert(identified.denials.begin(), identified.denials.end());
   };
-  ask_all_nodes(agent, calls::IdentifyClients{{numbers.begin(), numbers.end()}}, identify_here, add, done);
+  ask_all_nodes(agent, calls::IdentifyClients{{numbers.begin(), numbers.end()}, topic}, identify_here, add, done);
 }
 
 }  // namespace
@@ -76,10 +86,10 @@ void find_subscribers(AdminAgent& agent, const calls::MatchSubscribers& request,
   const auto by_node = std::make_shared<std::map<NodeId, SubscribersListed>>();
   ask_all_nodes(
       agent, request, match_here, [by_node](NodeId node, const SubscribersListed& its) { (*by_node)[node] = its; },
-      [&agent, by_node, done] {
+      [&agent, by_node, done, topic = request.topic] {
         const auto found = std::make_shared<Subscribers>();
         for (const auto& [node, its] : *by_node) append(found->listed, its);
-        identify_clients(agent, found, [found, done] { done(*found); });
+        identify_clients(agent, topic, found, [found, done] { done(*found); });
       });
 }
 

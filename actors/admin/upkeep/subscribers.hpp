@@ -23,9 +23,11 @@ struct CallOf<MatchSubscribers> : CallTraits<Kind::match_subscribers, Subscriber
 /// Routers know clients only by their numbers. The leader of a client's shard knows its identifier.
 struct IdentifyClients {
   std::vector<std::uint64_t> numbers;  ///< In ascending order.
+  std::string topic = {};              ///< The whole name of the message.
 };
 struct ClientsIdentified {
   std::vector<std::string> client_ids = {};
+  std::map<std::uint64_t, std::string> denials = {};  ///< Why a connection of this node would not get it, by number.
 };
 template <>
 struct CallOf<IdentifyClients> : CallTraits<Kind::identify_clients, ClientsIdentified> {};
@@ -37,6 +39,7 @@ namespace braid {
 struct Subscribers {
   SubscribersListed listed;
   std::map<std::uint64_t, std::string> client_ids;  ///< By number. The broker's own subscribers have none.
+  std::map<std::uint64_t, std::string> denials;
 };
 
 /// Answers the other nodes' calls that come to the loop of `services`.

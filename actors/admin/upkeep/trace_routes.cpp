@@ -203,7 +203,8 @@ class MessageTrace {
         is_complete_ = false;
         break;
       }
-      if (const GroupLag*& there = groups[lag.group]; lag.partition == partition) there = &lag;
+      if (const GroupLag*& there = groups[lag.group]; lag.partition == partition && lag.committed.value >= 0)
+        there = &lag;
     }
     for (const auto& [name, lag] : groups)
       step("group", std::string(name), true,
@@ -215,6 +216,7 @@ class MessageTrace {
     find_subscribers(call_, {name_, kMostOfAKind}, [this](const Subscribers& found) {
       matches_ = found.listed.matches;
       client_ids_ = found.client_ids;
+      denials_ = found.denials;
       is_complete_ = is_complete_ && !found.listed.more && call_.unanswered.empty();
       finish();
     });
@@ -227,6 +229,8 @@ class MessageTrace {
     // Who is in no registry is the broker's own: a tail of the admin port.
     if (!client_ids_.contains(match.client)) return;
     const std::string& id = client_ids_[match.client];
+    if (const auto denial = denials_.find(match.client); denial != denials_.end())
+      return step("subscription", id, false, "has subscribed, but may not read it: " + denial->second);
     if (match.connected)
       return step("subscription", id, true, fmt::format("is connected, and gets it at QoS {} at most", match.qos));
     const bool keeps_all = call_.services.settings.mqtt_protocol.queue_qos0;
@@ -301,7 +305,7 @@ class MessageTrace {
   std::map<std::string, std::string> for_rules_;
   bool is_from_amqp_ = false, is_stored_ = false, is_reserved_ = false, is_complete_ = true;
   std::vector<SubscribersListed::Match> matches_;
-  std::map<std::uint64_t, std::string> client_ids_;
+  std::map<std::uint64_t, std::string> client_ids_, denials_;
   Json::Array steps_;
 };
 

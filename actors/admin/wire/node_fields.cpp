@@ -36,8 +36,8 @@ BRAID_CALL_FIELDS(HistoryRead, &S::items);
 BRAID_CALL_FIELDS(MatchSubscribers, &S::topic, &S::limit);
 BRAID_FIELDS(SubscribersListed::Match, &S::client, &S::shared, &S::qos, &S::connected, &S::lasting);
 BRAID_CALL_FIELDS(SubscribersListed, &S::matches, &S::more);
-BRAID_CALL_FIELDS(IdentifyClients, &S::numbers);
-BRAID_CALL_FIELDS(ClientsIdentified, &S::client_ids);
+BRAID_CALL_FIELDS(IdentifyClients, &S::numbers, &S::topic);
+BRAID_CALL_FIELDS(ClientsIdentified, &S::client_ids, &S::denials);
 
 BRAID_CALL_FIELDS(FetchSteps, &S::watch, &S::filter, &S::client_id);
 BRAID_CALL_FIELDS(StepsFetched, &S::steps, &S::left_out);

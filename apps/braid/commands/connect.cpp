@@ -114,7 +114,7 @@ void connect_probe(Call& call) {
 
 void connect_apply(Call& call) {
   call.take_file_operand();
-  const Json answer = ask_connect(call, "POST", "apply", connector_file(call));
+  const Json answer = ask_connect(call, "POST", call.has("new") ? "apply?new=true" : "apply", connector_file(call));
   call.show_list(answer, answer.items("connectors"), {"name", "result"});
   warn_of_problems(call, answer.items("connectors"));
 }
@@ -255,7 +255,8 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
       {"connect apply", "[FILE]", connect_apply,
        "Create or update the connectors in a file\n"
        "An existing connector keeps its positions. One that cannot start is stored, and reported in a warning.",
-       "braid connect apply -f archive.yaml", beside(listing, {file})},
+       "braid connect apply -f archive.yaml",
+       beside(listing, {file, {"--new", "Fail for each connector that exists, and leave it as it is"}})},
       {"connect list", "", connect_list, "List the connectors, with their state and lag", "braid connect list",
        listing},
       {"connect describe", "CONNECTOR", connect_describe, "Show a connector's settings, tasks and positions",

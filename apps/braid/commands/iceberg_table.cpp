@@ -36,6 +36,12 @@ void table_create(Call& call) {
   if (const auto plan = connect::make_plan(settings); !plan) fail_usage(connect::describe_mistakes(plan.error()));
 
   call.ask("GET", "/api/v1/topics/" + escape_path(topic));
+  if (!call.has("name")) {  // Several topics lead to the same name.
+    const Json probed = call.ask("POST", "/ext/connect/v1/probe", connect::settings_json(settings));
+    for (const Json& connector : probed.items("connectors"))
+      for (const Json& note : connector.items("notes"))
+        fail(text_of(note) + "; `--name " + name + "` adds to it, and another name makes a new one");
+  }
   call.ask("PUT", table_connector_path(name) + "?new=true", connect::settings_json(settings));
   const std::string problem = call.ask("GET", table_connector_path(name) + "/start?within_ms=5000").text("error");
   call.say(Json::Object{{"name", name}, {"result", "created"}, {"problem", problem}},

@@ -27,7 +27,10 @@ void policy_set(Call& call) {
                           {"definition", amqp_arguments(call, "define")},
                           {"priority", call.number("priority", 0, INT32_MIN)},
                           {"apply-to", call.text("apply-to", "all")}};
-  call.say(call.ask("PUT", path_of_policy(call), body), "set " + policy_named(call));
+  const auto answer =
+      call.admin().exchange("PUT", path_of_policy(call), body, call.has("new") ? AdminClient::kNothingThere : "");
+  if (answer.status >= 300) fail_refused(answer);
+  call.say(parse_json(answer.body).value_or({}), "set " + policy_named(call));
 }
 
 void policy_list(Call& call) {
@@ -40,7 +43,10 @@ void policy_delete(Call& call) {
 }
 
 void vhost_create(Call& call) {
-  call.say(call.ask("PUT", "/api/vhosts/" + escape_path(call.operands[0])), "created vhost " + call.operands[0]);
+  const std::string& name = call.operands[0];
+  const auto answer = call.admin().exchange("PUT", "/api/vhosts/" + escape_path(name), {}, AdminClient::kNothingThere);
+  if (answer.status >= 300 && answer.status != 412) fail_refused(answer);
+  call.say({}, answer.status == 412 ? "the vhost " + name + " exists already" : "created vhost " + name);
 }
 
 void vhost_list(Call& call) {

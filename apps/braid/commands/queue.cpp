@@ -78,12 +78,15 @@ void queue_purge(Call& call) {
 }
 
 void queue_redrive(Call& call) {
-  std::int64_t wanted = call.number("count", INT32_MAX, 1), moved = 0, skipped = 0;
+  const std::int64_t wanted = call.number("count", INT32_MAX, 1);
+  std::int64_t moved = 0, skipped = 0;
   std::map<std::string, std::int64_t> targets;
   bool more = true;
-  for (bool is_first = true; more && moved < wanted; is_first = false) {
+  std::string until;  // Without it, each call would also take those that have died again since the last.
+  while (more && moved < wanted) {
     Json::Object body{{"dry_run", call.has("dry-run")}};
-    if (call.has("count") || !is_first) body.emplace_back("limit", wanted - moved);
+    if (call.has("count")) body.emplace_back("limit", wanted - moved);
+    if (!until.empty()) body.emplace_back("until", until);
     if (call.has("to")) body.emplace_back("to", call.text("to"));
     if (const auto ids = call.all("id"); !ids.empty()) body.emplace_back("ids", Json::Array(ids.begin(), ids.end()));
     const Json answer =
@@ -94,10 +97,7 @@ void queue_redrive(Call& call) {
       for (const auto& target : *to) targets[target.first] += number_of(member_of(answer, "to"), target.first);
     more = member_of(answer, "more") == Json(true);
     if (call.has("dry-run") || number_of(answer, "moved") == 0) break;
-    // Each call also takes those that have died again since the last, so without a bound there may be no end.
-    if (is_first && more && moved < wanted)
-      wanted =
-          std::min<std::int64_t>(wanted, moved + number_of(call.ask("GET", path_of_queue(call)), "messages_ready"));
+    until = answer.text("until");
   }
   const bool is_unfinished = more && moved < wanted;
   if (is_unfinished && !call.has("dry-run")) call.exit_code = exit_code::error;

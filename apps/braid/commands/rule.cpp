@@ -81,8 +81,8 @@ void rule_show(Call& call) {
 
 void rule_apply(Call& call) {
   call.take_file_operand();
-  const Json answer =
-      ask_rules(call, "POST", "apply", Json::Object{{"text", read_text(call.operands[0])}}, call.operands[0]);
+  const Json answer = ask_rules(call, "POST", call.has("new") ? "apply?new=true" : "apply",
+                                Json::Object{{"text", read_text(call.operands[0])}}, call.operands[0]);
   call.show_list(answer, answer.items("rules"), {"RULE=name", "change"});
 }
 
@@ -143,7 +143,8 @@ std::vector<Command> rule_commands(const Options& asking, const Options& listing
        "All rules are applied, or none. The command waits until they are active. The broker needs the extension "
        "`rules`.",
        "braid rule apply -f hot.yaml",
-       beside(listing, {{"-f, --file FILE", "The file, in place of the operand; - is standard input"}})},
+       beside(listing, {{"-f, --file FILE", "The file, in place of the operand; - is standard input"},
+                        {"--new", "Fail if one of the rules exists"}})},
       {"rule list", "", rule_list, "List the rules, with their statistics on this node", "braid rule list",
        beside(listing, {{"--search TEXT", "Only names that contain this text"}})},
       {"rule show", "RULE", rule_show, "Show a rule's definition, statistics and last failure", "braid rule show hot",

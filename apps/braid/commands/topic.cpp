@@ -24,11 +24,23 @@ Json::Object topic_changes(const Call& call) {
 
 /// Of a request that moves something to a place in some partitions.
 Json::Object move_request(const Call& call, const char* position) {
-  Json::Object body{{position, broker_position(call.text(position))}, {"dry_run", call.has("dry-run")}};
+  Json::Object body{{position, broker_position(call.text(position))}};
   Json::Array partitions;
   for (const std::string& text : call.all("partition")) partitions.push_back(whole_number("partition", text, 0));
   if (!partitions.empty()) body.emplace_back("partitions", std::move(partitions));
   return body;
+}
+
+/// If somebody is asked, the offsets that are moved are those that the question was about. `list` names them in an
+/// answer.
+Json move_after_preview(Call& call, const std::string& path, Json::Object body, std::string_view list,
+                        const std::function<std::string(const Json&)>& question) {
+  const bool asks = call.has_terminal() && !call.has("yes") && !call.has("dry-run");
+  body.emplace_back("dry_run", asks || call.has("dry-run"));
+  Json answer = call.ask("POST", path, body);
+  if (!asks) return answer;
+  call.confirm(question(answer));
+  return call.ask("POST", path, Json::Object{{"offsets", member_of(answer, list)}});
 }
 
 void print_moves(Call& call, std::span<const Json> moves, const Columns& columns) {
@@ -93,10 +105,11 @@ void topic_partitions(Call& call) {
 }
 
 void topic_trim(Call& call) {
-  const Json::Object body = move_request(call, "before");
-  if (!call.has("dry-run"))
-    call.confirm("Delete the records of " + call.operands[0] + " before " + call.text("before") + "?");
-  const Json answer = call.ask("POST", path_below(api_topics, call) + "/trim", body);
+  const Json answer = move_after_preview(call, path_below(api_topics, call) + "/trim", move_request(call, "before"),
+                                         "partitions", [&](const Json& preview) {
+                                           return "Delete " + counted(number_of(preview, "records"), "record") +
+                                                  " of " + call.operands[0] + "?";
+                                         });
   call.show(answer, [&] { print_moves(call, answer.items("partitions"), {"partition", "from", "to"}); });
 }
 
@@ -136,8 +149,11 @@ void group_describe(Call& call) {
 void group_seek(Call& call) {
   Json::Object body = move_request(call, "to");
   if (call.has("topic")) body.emplace_back("topic", call.text("topic"));
-  if (!call.has("dry-run")) call.confirm("Move the offsets of " + call.operands[0] + " to " + call.text("to") + "?");
-  const Json answer = call.ask("POST", path_below(api_groups, call) + "/seek", body);
+  const Json answer =
+      move_after_preview(call, path_below(api_groups, call) + "/seek", body, "offsets", [&](const Json& preview) {
+        print_items(call.err, preview.items("offsets"), {"topic", "partition", "from", "to", "lag"});
+        return "Move the offsets of " + call.operands[0] + "?";
+      });
   call.show(answer, [&] { print_moves(call, answer.items("offsets"), {"topic", "partition", "from", "to", "lag"}); });
 }
 

@@ -42,6 +42,34 @@ class Habits(CommandCase):
         self.kcat("-P -t orders -K:", input="user#7:first\n:second\n")
         tail.says("orders [user#7] first\norders [] second\n")
 
+    def test_a_trim_deletes_what_its_question_named(self):
+        self.start()
+        self.sh("braid topic create orders -p 1; braid produce orders a b c")
+        ours, theirs = pty.openpty()
+        words = [BINARY, "topic", "trim", "orders", "--before", "end"]
+        process = subprocess.Popen(words, env=self.env, stdin=theirs, stdout=theirs, stderr=theirs)
+        os.close(theirs)
+        with open(ours, "r+b", buffering=0) as terminal:
+            shown = b""
+            while not shown.endswith(b"[y/N] "):
+                shown += terminal.read(1000)
+            self.assertIn(b"Delete 3 records of orders?", shown)
+            self.sh("braid produce orders d")
+            terminal.write(b"y\n")
+            self.assertEqual(process.wait(), 0)
+        self.assertEqual(self.json("braid topic describe orders")["partitions"][0]["log_start"], 3)
+
+    def test_what_must_be_new_replaces_nothing(self):
+        self.start()
+        (self.here / "rule.yaml").write_text('{name: all, sql: SELECT * FROM "a"}')
+        (self.here / "sink.yaml").write_text("{name: all, type: jsonl, from.topics: a}")
+        policy = "policy set all --pattern a --define max-length=1"
+        for command in (policy, "rule apply rule.yaml", "connect apply sink.yaml"):
+            self.sh(f"braid {command} --new; braid {command}")
+            again = self.tries(f"braid {command} --new")
+            self.assertEqual((again.returncode != 0, "already" in again.stderr), (True, True), again.stderr)
+        self.assertRegex(self.sh("braid vhost create a; braid vhost create a"), "created vhost a\n.*exists already")
+
     def create_user_on_terminal(self, *typed):
         ours, theirs = pty.openpty()
         process = subprocess.Popen(
