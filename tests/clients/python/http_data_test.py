@@ -155,6 +155,7 @@ class Topics(HttpCase):
                 self.assertEqual({each["member"] for each in seen["offsets"]}, {seen["members"][0]["id"]})
                 self.assertEqual(self.get(f"/api/v1/groups?search={protocol}")["groups"][0]["members"], 1)
                 preview = self.admin("POST", group + "/seek", {"to": "+2", "dry_run": True})
+                self.assertEqual(preview["offsets"][0].pop("topic_id"), self.get("/api/v1/topics/t")["topic"]["id"])
                 self.assertEqual(preview["offsets"][0], {"topic": "t", "partition": 0, "from": 4, "to": 6, "lag": 4})
                 self.assertEqual(self.refusal("POST", group + "/seek", {"to": "end"}), (409, "group_not_empty"))
                 self.assertEqual(self.refusal("DELETE", group), (409, "group_not_empty"))
@@ -361,7 +362,7 @@ class Queues(HttpCase):
         dead = self.get(self.DEAD + "messages")["messages"]
         self.assertEqual([each.get("death", {}).get("queue") for each in dead], [*"ababab", None])
         self.assertEqual(self.admin("POST", self.DEAD + "redrive", {"dry_run": True}),
-                         {"moved": 6, "skipped": 1, "to": {"a": 3, "b": 3}, "more": False, "applied": False})
+                         {"moved": 6, "skipped": 1, "to": {"a": 3, "b": 3}, "more": False, "until": "0-7", "applied": False})
         for moved in (1, 0):
             done = self.admin("POST", self.DEAD + "redrive", {"ids": [dead[3]["id"]]})
             self.assertEqual((done["moved"], done["skipped"]), (moved, 1 - moved))

@@ -107,7 +107,7 @@ class Current(StreamsCase):
         self.serve_secured("mcp.allow_writes=true")
         self.user("ada", "read topic:open")
         self.user("assistant", roles=["monitoring"])
-        of_anybody = {"health", "list_topics", "list_lag", "list_queues", "list_schemas"}
+        of_anybody = {"health", "list_topics", "describe_topic", "list_lag", "list_queues", "list_schemas"}
         self.assertEqual(set(self.tools("ada")), of_anybody | {"peek_topic", "get_schema"})
         self.user("bob", "replay mqtt:open/bob/#")
         self.assertIn("peek_topic", self.tools("bob"))
