@@ -12,7 +12,7 @@ import { session } from '../lib/session.js';
 /**
  * @import { Columns, PageQuery } from '../lib/types.js'
  * @typedef {{ name: string, vhost: string, pattern: string, 'apply-to': string, priority: number,
- *   definition: object }} Policy
+ *   definition: Record<string, unknown> }} Policy
  */
 
 const TARGETS = choicesOf('all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges');

@@ -331,6 +331,7 @@ TEST_CASE("what a node waits for does not hide what is wrong with its catalog", 
 TEST_CASE("it is a problem when only drained nodes are left for clients", "[member]") {
   cluster::MemberStatus status;
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  for (auto& row : status.replica.roster.rows) row.card.traits.is_meta = false;
   status.wishes.drained = nodes_of({1, 2});
   CHECK(status.problems().empty());
   status.replica.roster.rows.pop_back();
@@ -338,6 +339,18 @@ TEST_CASE("it is a problem when only drained nodes are left for clients", "[memb
   CHECK_THAT(status.problems().front(), Catch::Contains("braid node undrain"));
   for (auto& row : status.replica.roster.rows) row.card.traits.is_broker = false;
   CHECK(status.problems().empty());
+}
+
+TEST_CASE("it is a problem when the nodes that are not drained have no majority", "[member]") {
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  status.replica.members.voters = {replica_of(1), replica_of(2), replica_of(3)};
+  status.wishes.drained = nodes_of({1});
+  CHECK(status.problems().empty());
+  status.wishes.drained = nodes_of({1, 2});
+  REQUIRE(status.problems().size() == 1);
+  CHECK_THAT(status.problems().front(), Catch::Contains("too many nodes are drained"));
+  CHECK_THAT(std::string{status.drain_obstacle(NodeId{2})}, Catch::Contains("needs its vote"));
 }
 
 TEST_CASE("no client is sent to a coordinator that is unreachable", "[member]") {
