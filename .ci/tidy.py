@@ -7,6 +7,8 @@ import pathlib
 import re
 import sys
 
+from invariants import find_unguarded
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
@@ -99,6 +101,7 @@ def check():
         findings.append(f"{path}:{line}: {text}")
 
     texts = list(sources())
+    findings += find_unguarded(ROOT, "".join(text for _, text in texts))
     for field in unread_settings(texts):
         report("config/settings.hpp", 1, f"the setting '{field}' is read and checked, but nothing uses it")
     components = (ROOT / "config/log_components.hpp").read_text(encoding="utf-8")

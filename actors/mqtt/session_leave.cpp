@@ -5,6 +5,8 @@
 // it is left is in session_lasting.cpp. Of one that ends others may get what it did not deliver for a shared
 // subscription: then routers are told to send to the registry of clients, and what waits is handed to it. The session
 // that ends with nothing in flight, which most do, takes none of these steps.
+#include <cassert>
+
 #include "actors/mqtt/session.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "runtime/log.hpp"
@@ -236,6 +238,7 @@ void Session::go_on_leaving() {
     case Leaving::announcing:
       return;
     case Leaving::announced:
+      assert(!is_publishing() && "a will and a release follow the session's publishes");
       settle_will();
       if (lasting_) {
         leaving_ = Leaving::done;

@@ -2,6 +2,7 @@
 #include "cluster/leases/fence_judge.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <tuple>
 
 namespace braid::leases {
@@ -35,6 +36,8 @@ std::optional<Condemn> FenceJudge::tick(const CatalogView& catalog, std::int64_t
   const Incarnation chosen = complaint.is_silent ? choose_end(complaint.from, complaint.with, needed) : complaint.with;
   // The other end may be silent to all. Then the voters are about to fence it, and this complaint is only the first.
   if (chosen == complaint.from && complaint.lasts_ms < kSilentForMs + kSpareComplainerMs) return std::nullopt;
+  assert((!complaint.is_silent || chosen.node != leader_ || complaint.from == complaint.with) &&
+         "a cut link does not cost the leader of the catalog");
   condemned_ = chosen;
   return Condemn{*condemned_};
 }

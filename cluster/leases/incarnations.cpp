@@ -2,6 +2,7 @@
 #include "cluster/leases/incarnations.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace braid::leases {
 
@@ -34,6 +35,7 @@ void Incarnations::apply_report(const Report& report, const Voters& voters) {
   std::set<NodeId> reporters;
   for (const auto& [voter, version] : life->reports)
     if (version == voters.version) reporters.insert(voter);
+  assert(reporters.contains(report.voter.node) && "a report counts within its own version of the voters");
   life->is_fenced = voters.is_majority(reporters);
 }
 

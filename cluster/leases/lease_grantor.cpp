@@ -24,6 +24,11 @@ std::vector<Command> LeaseGrantor::tick(const CatalogView& catalog, std::optiona
       commands.emplace_back(Withdraw{own_->node, incarnation, life.withdrawals});
     const bool counts = life.is_condemned || has_reported(watched, life) || now_ms >= counts_absence_from_ms_;
     if (!counts || silent_ms < kSilentForMs) continue;
+    assert((!watched.granted_at_ms || now_ms - *watched.granted_at_ms > kLeaseMs) &&
+           "a voter reports only when its last grant has run out");
+    assert((life.is_condemned || has_reported(watched, life) ||
+            (leader_seen_at_ms_ == now_ms && now_ms >= counts_absence_from_ms_)) &&
+           "absence counts only with a leader, and not just after an outage");
     watched.reported_at = life.withdrawals;
     const auto reported = life.reports.find(own_->node);
     if (reported == life.reports.end() || reported->second != voters_version_)
@@ -55,7 +60,10 @@ bool LeaseGrantor::grant(const LeaseRequest& request, const CatalogView& catalog
   // Its own join is committed after every report of an earlier process that will ever count.
   if (!own_ || !catalog.voters.nodes.contains(own_->node)) return false;
   if (catalog.are_voters_changing || request.voters_version != catalog.voters.version) return false;
-  return !has_reported(watched, *life);
+  if (has_reported(watched, *life)) return false;
+  assert(watched.reported_at < life->withdrawals && "a voter renews only after the withdrawal of its report");
+  watched.granted_at_ms = now_ms;
+  return true;
 }
 
 }  // namespace braid::leases

@@ -21,6 +21,7 @@ class LeaseGrantor {
     /// The time of its last request, or when it was first seen: an earlier process may have granted until then.
     std::int64_t heard_at_ms = 0;
     bool has_asked = false;
+    std::optional<std::int64_t> granted_at_ms = {};
     /// Life::withdrawals as of this process's last report.
     std::optional<std::uint64_t> reported_at = {};
   };

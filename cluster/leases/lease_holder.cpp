@@ -50,6 +50,7 @@ void LeaseHolder::follow(const Incarnations& incarnations, std::int64_t now_ms) 
     rejoin_at_ms_ = now_ms + back_off_ms_;
   }
   if (is_joined_ || !life || life->start != options_.start || current == incarnation_) return;
+  assert(current.node == options_.node && incarnation_ < current && "a node begins and ends only its own incarnations");
   incarnation_ = current;
   is_joined_ = true;
   is_giving_up_ = was_fenced_ = false;
@@ -62,6 +63,7 @@ void LeaseHolder::follow(const Incarnations& incarnations, std::int64_t now_ms) 
 bool LeaseHolder::gives_up(const CatalogView& catalog, std::int64_t now_ms) {
   const bool is_reported = !catalog.incarnations.find_unfenced(*incarnation_)->reports.empty();
   if (!is_reported || !catalog.has_leader || now_ms < held_until_ms_) hopeful_at_ms_ = now_ms;
+  assert((!is_giving_up_ || now_ms >= held_until_ms_) && "a node gives up only a lease that has run out");
   is_giving_up_ |= now_ms - hopeful_at_ms_ >= kGraceAfterOutageMs;
   return is_giving_up_;
 }

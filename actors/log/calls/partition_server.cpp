@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/partition_server.hpp"
 
+#include <cassert>
+
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/cold_logs.hpp"
 #include "persistence/journal/shard_log.hpp"
@@ -190,6 +192,7 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
                    }));
       return;
     }
+    assert(!names->are_known && !names->waiting.empty() && "the names are read once for each tenure and sender epoch");
     services_.publish_names.know(found, services_.expiry_clock.now());
     finish(*names, true);
   }

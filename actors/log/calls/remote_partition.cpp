@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/remote_partition.hpp"
 
+#include <cassert>
+
 #include "actors/log/calls/append_merging.hpp"
 #include "model/batch_walker.hpp"
 #include "model/murmur2.hpp"
@@ -167,6 +169,9 @@ void RemotePartition::advance(ProducerId producer) {
 }
 
 void RemotePartition::call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience) {
+  assert(line.in_call > 0 && line.direct == 0 && "a call does not overtake a direct append");
+  assert((producer != kNoProducer || patience.incarnation == line.waiting.front().incarnation.value_or(0)) &&
+         "an append ends with its incarnation");
   request.sender = line.waiting.front().request.sender;
   line.routes_here = !services_.is_replicated();
   request.routed_at = line.routes_here ? std::optional(NodeId{services_.settings.node_id}) : std::nullopt;
@@ -207,6 +212,7 @@ void RemotePartition::append_merged(Line& line) {
       break;
     parts.push_back(&each.request);
   }
+  assert(line.in_call == 0 && first.to_probe.empty() && "a sequence number is used by one call");
   line.in_call = parts.size();
   Patience patience = kMergedAppendPatience;
   patience.incarnation = first.incarnation.value_or(0);
@@ -245,6 +251,7 @@ void RemotePartition::take_producer_id() {
 void RemotePartition::finish_call(ProducerId producer, const Appended& appended) {
   Line& line = lines_.at(producer);
   const std::size_t count = std::exchange(line.in_call, 0);
+  assert(count > 0 && count <= line.waiting.size() && "one call is open for each producer");
   if (producer == kNoProducer &&
       (appended.error == Errc::out_of_order_sequence || appended.error == Errc::invalid_producer_epoch)) {
     // The log has lost earlier batches, or a client has used this id. The batch is not stored.

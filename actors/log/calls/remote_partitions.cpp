@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/remote_partitions.hpp"
 
+#include <cassert>
+
 #include "actors/log/calls/remote_partition.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "model/internal_topics.hpp"
@@ -56,6 +58,7 @@ bool RemotePartitions::must_refuse_waiting(ShardId shard) const {
 
 void RemotePartitions::release(ShardId shard, std::size_t bytes, bool is_progress) {
   Backlog& backlog = backlogs_[shard];
+  assert(bytes <= backlog.bytes && "an append is released from its own shard's account");
   backlog.bytes -= bytes;
   backlog_bytes_ -= bytes;
   if (is_progress) backlog.moved_at_ms = services_.loop.now_ms();

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/shard_calls.hpp"
 
+#include <cassert>
 #include <cstdlib>
 
 #include "actors/log/calls/call.hpp"
@@ -99,6 +100,8 @@ void ShardCalls::spend_credit(ShardId shard) {
 
 void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   const auto& [target, kind, body, patience] = open.request;
+  assert((!carries_records(kind) || !credits_[target.shard].waiting.contains(id)) &&
+         "an append is sent only with credit");
   const Address address = target.node ? Address{*target.node} : address_of(target.shard);
   open.sent_to = address;
   set_due(id, open, patience.resend_ms == 0 ? open.until_ms : host_.loop().now_ms() + patience.resend_ms);
@@ -167,13 +170,14 @@ void ShardCalls::finish(std::uint64_t id, ShardAnswered answer) {
   open.promise.deliver(std::move(answer));
   if (!carries_records(open.request.kind)) return;
   Credit& credit = credits_[open.request.target.shard];
+  assert(credit.waiting.contains(id) != open.sent_to.has_value() && "an append either waits for credit or has used it");
   if (credit.waiting.erase(id) == 0) credit.used_bytes -= open.request.body.bytes();
   spend_credit(open.request.target.shard);
 }
 
 void ShardCalls::take_reply(NodeId from, const cluster::CallReply& reply) {
   const auto found = open_.find(reply.id);
-  if (reply.sender != sender_ || found == open_.end()) return;
+  if (reply.sender != sender_ || found == open_.end() || !found->second.sent_to) return;
   Open& open = found->second;
   if (reply.error == Errc::none || open.request.patience.resend_ms == 0)
     return finish(reply.id, {reply.error, reply.body, from});
@@ -211,6 +215,9 @@ void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call
     if (is_fenced(shard, call)) return respond(Errc::fenced_leader_epoch, {});
     Seen& seen = seen_[{from, shard}];
     if (seen.sender == call.sender && call.attempt <= seen.attempt) return respond(Errc::unknown_outcome, {});
+    assert((call.sender_epoch.value == 0 || !services_.is_replicated() ||
+            call.sender_epoch == highest_sender_epochs_.at(call.sender_shard)) &&
+           "only the newest known leader of a shard appends");
     seen = {call.sender, call.attempt};
   }
   if (!handler({from, call.sender, call.id, call.sender_epoch, shard, call.partition}, call.body, respond))

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/stalled_publishes.hpp"
 
+#include <cassert>
+
 #include "runtime/log.hpp"
 
 namespace braid::calls {
@@ -23,6 +25,7 @@ bool StalledPublishes::is_stalled(ShardId shard, std::int64_t since_ms) {
 }
 
 bool StalledPublishes::must_refuse(std::uint64_t publisher, std::uint64_t batch_bytes) {
+  assert(publisher != 0 && "the broker's own publishes are not refused");
   const std::uint64_t with_it = kept_bytes_ + batch_bytes + kBytesBesideBatch;
   if (!refused_.contains(publisher) && !is_too_much(with_it)) {
     kept_bytes_ = with_it;

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/stream.hpp"
 
+#include <cassert>
+
 #include "actors/log/calls/fields.hpp"
 #include "model/portion.hpp"
 
@@ -65,6 +67,7 @@ void StreamSender::push(bool may_have_been_idle) {
   once.reply_may_wait =
       may_have_been_idle && request.first == confirmed_ && pushed_ == sent() && bytes <= kSmallPushBytes;
   if (!once.reply_may_wait) awaited_ = pushed_;
+  assert(once.reply_may_wait == (awaited_ <= confirmed_) && "no frame waits for a reply that may be delayed");
   send_call(&owner_, services_, {{ends_.shard, std::nullopt, ends_.peer}, kind_, encode(request), once},
             [weak = std::weak_ptr(self_), attempt = attempt_, pushed = pushed_](const ShardAnswered& answer) {
               if (const auto self = weak.lock(); self && (*self)->attempt_ == attempt)
@@ -104,6 +107,8 @@ void receive_streams(PinnedBase& owner, LogServices& services, Kind kind, Stream
     if (position.lives != lives || push.first > position.received) return respond(Errc::not_leader, {});
     for (; is_sound && position.received - push.first < push.frames.size(); position.received += is_sound)
       is_sound = receiver.take(ends, push.frames[position.received - push.first]);
+    assert((is_sound || position.received < push.first + push.frames.size()) &&
+           "a malformed frame does not count as received");
     if (is_sound) respond(Errc::none, {});
   };
   services.call_handlers[static_cast<std::size_t>(kind)] =

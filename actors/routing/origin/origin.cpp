@@ -7,6 +7,7 @@
 //   sent         its parts wait for their answers
 #include "actors/routing/origin/origin.hpp"
 
+#include <cassert>
 #include <deque>
 #include <map>
 #include <set>
@@ -67,7 +68,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     std::int64_t since_ms = 0;
     bool may_be_dropped = false;
     bool only_stores = false;  ///< Its retained messages are kept, and nobody gets them now.
-    bool has_reached_own_connections = false;
+    bool has_reached_own_connections = false, is_addressed = false;
     std::size_t missing = 1;  ///< Its parts, and its addressing.
     PublishRouted outcome = {};
   };
@@ -135,6 +136,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   void route(const BatchRef& batch) {
+    assert(!batch->retained.waiter && "a batch is routed after the retained store has committed it");
     if (batch->only_stores) return finish(*batch, Errc::none);
     if (!addressing_.contains(batch->flow) && address(batch)) return;
     Frames none;
@@ -169,12 +171,15 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
         batch->may_be_dropped && must_wait &&
         (services_.cluster_interest.is_cut_off() || loop().now_ms() - batch->since_ms >= kDropAfterMs);
     if (must_wait && !gives_up) return false;
+    assert((!must_wait || batch->may_be_dropped) && "only a batch of QoS 0 is given up");
     send_parts(batch, owners);
     finish(*batch, Errc::none);
     return true;
   }
 
   void send_parts(const BatchRef& batch, const std::vector<interest::Owner>& owners) {
+    assert(!batch->is_addressed && "the part for connections is sent once");
+    batch->is_addressed = true;
     Frames frames;
     std::vector<Owed> shards;
     for (const interest::Owner owner : owners) {
@@ -211,6 +216,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   void add_to(Frames& frames, std::uint64_t number, Owed& owed) {
     const auto target = targets_.of(owed.shard);
     if (!target) return;
+    assert(owed.sent_to != target && "a part goes to each of a shard's leaders once");
     calls::PublishParts& frame = frames[target->node];
     (parts_.at(number).purpose == Part::For::sessions ? frame.for_sessions : frame.for_retained_store) = number;
     frame.shards.push_back({owed.shard, target->life});
@@ -262,6 +268,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   calls::StreamSender& stream_to(leases::Incarnation to) {
+    assert(!was_fenced_ && "a fenced incarnation sends nothing");
     const calls::StreamEnds ends{to.node, shard_, own_incarnation_, to.number};
     return streams_.try_emplace(ends, *this, services_, calls::Kind::publish_parts, ends).first->second;
   }
@@ -291,6 +298,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
   static void finish(Batch& batch, Errc error) {
     if (error != Errc::none) batch.outcome.error = error;
+    assert(batch.missing > 0 && "the publisher is answered once, after all parts");
     if (--batch.missing == 0) batch.promise.deliver(batch.outcome);
   }
 

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/remote/session_agent.hpp"
 
+#include <cassert>
 #include <list>
 #include <map>
 #include <set>
@@ -258,6 +259,8 @@ class Agent final : public Pinned<AgentHandle::base> {
 
   void end_watch(Watches::iterator watch) {
     const auto [first, end] = services_.retained_watches.equal_range(lasting_);
+    assert(std::any_of(first, end, [&](const auto& each) { return each.second == &*watch; }) &&
+           "the queue is watched throughout the second look-up");
     services_.retained_watches.erase(
         std::find_if(first, end, [&](const auto& each) { return each.second == &*watch; }));
     watches_.erase(watch);

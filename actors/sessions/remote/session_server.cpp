@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The leader's end of the stand-ins' streams. It gives each connection an agent, and ends those of a fenced node.
+#include <cassert>
 #include <map>
 
 #include "actors/log/health/node_health.hpp"
@@ -52,6 +53,7 @@ class ServedStandIn final : public StandInLink {
     return events_ && events_->unconfirmed_bytes() > services_.budget.cache_bytes(services_.loops);
   }
   void finish_resuming() override {
+    assert(resuming_ > 0 && "a stand-in reports once, after its connections");
     if (--resuming_ == 0) shard_->reattachment.note_report(incarnation_, 1);
   }
   void forget(std::uint64_t connection) override { agents.erase(connection); }

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/remote/stand_in.hpp"
 
+#include <cassert>
 #include <deque>
 
 #include "actors/sessions/delivery_queue.hpp"
@@ -192,6 +193,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     connection.has_had_will |= request.will != nullptr;
     return forward<ClientClaimed>(connection.claim, [is_first = is_new](RemoteConnection& own, ClientClaimed& reply) {
       if (!is_first || !reply.granted) return;
+      assert(!own.token && "a connection is granted one token");
       own.token = reply.token;
       own.lasting = reply.lasting ? reply.lasting->number : 0;
     });
@@ -276,6 +278,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     RemoteConnection& connection = found->second;
     if (!connection.session) {
       if (!std::holds_alternative<ClientSettled>(event.body)) return true;
+      assert(connection.settlement && unsettled_ > 0 && "the end of a connection is kept until it is committed");
       erase(found);
       return --unsettled_, true;
     }
@@ -319,6 +322,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     if (offer.can_wait)
       return ask(this, caf::actor_cast<OfferTaker>(connection.session), std::move(offer), answer,
                  [answer](const caf::error&) { answer({Errc::shutting_down}); });
+    assert(offer.number > connection.last_offer && "a clean member gets each offer once");
     connection.last_offer = offer.number;
     send(connection.session, Deliver{0, std::move(offer.deliveries)});
     answer({});
@@ -328,11 +332,13 @@ class StandIn final : public Pinned<SessionStandIn::base> {
 
   void follow_cluster() {
     const std::uint64_t own = services_.cluster_interest.own_incarnation();
-    if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
+    if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) {
       for (auto& [id, shard] : shards_) {
         lose_connections(shard);
         shard = {.stream_number = shard.stream_number + 1};
       }
+      assert(connections_.empty() && unsettled_ == 0 && "no connection outlives its incarnation");
+    }
     const auto leaders = services_.cluster_interest.leaders();
     if (own == 0 || !leaders) return;
     for (const ShardId id : services_.shard_lives.shards())
@@ -367,6 +373,8 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   static void resume(RemoteShard& shard, std::uint64_t id, RemoteConnection& connection) {
     calls::StreamSender& stream = *shard.stream;
     const bool was_known = std::exchange(connection.known_in_stream, shard.stream_number) != 0;
+    assert((connection.session || connection.requests.empty()) &&
+           "only a connection that goes on has requests to resend");
     if (!connection.session)
       stream.send(calls::encode(SessionRequest{id, kSettlementNumber, *connection.settlement}));
     else if (connection.token)

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Brings each batch of definitions to the other nodes, and answers when all that are not fenced have applied it.
+#include <cassert>
 #include <map>
 
 #include "actors/log/calls/stream.hpp"
@@ -32,6 +33,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
               return later;
             },
             [this](const DefinitionsChanged& changed) {
+              assert(!seen_.pending() && "a change is spread when every node has the one before");
               seen_ = Promise<DefinitionsSeen>(this);
               auto later = seen_.later();
               spread(changed);
@@ -103,6 +105,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   }
 
   void spread(const DefinitionsChanged& changed) {
+    assert(!reported_.pending() && "nothing is decided before the followers have reported");
     has_changes_ = ++batch_ > 1 && changed.changes && !changed.changes->empty();
     std::vector<calls::StreamEnds> following, joining;
     for (auto& [ends, follower] : followers_) {

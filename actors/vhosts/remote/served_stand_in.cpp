@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/vhosts/remote/served_stand_in.hpp"
 
+#include <cassert>
+
 #include "actors/log/health/node_health.hpp"
 
 namespace braid::amqp {
@@ -129,6 +131,8 @@ void ServedStandIn::take(QueueRequest request) {
 }
 
 void ServedStandIn::serve(QueueRequest& request, std::vector<AttachmentRef> attachments) {
+  assert(std::ranges::all_of(attachments, [](const AttachmentRef& each) { return each->shard->is_ready.load(); }) &&
+         "a shard serves only when every node has resumed");
   const auto job = std::make_shared<const Job>(request, std::move(attachments));
   // A service host that has been replaced might delete the queues of a virtual host that it does not know.
   if (request.decided_in.value != 0 && request.decided_in < services_.service_host.epoch)
@@ -243,6 +247,8 @@ void ServedStandIn::handle(const JobRef& job, PassReplies& request) {
 // -- consuming --------------------------------------------------------------------------------------------------------
 
 void ServedStandIn::handle(const JobRef& job, StartConsuming& request) {
+  assert((job->attachments.empty() || !request.no_ack) &&
+         "a replicated queue has no consumer without acknowledgements");
   request.session = agent_of(job->session);
   relay<ConsumeStarted>(job, asker_for(job->session), request);
 }

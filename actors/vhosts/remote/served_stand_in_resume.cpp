@@ -2,6 +2,7 @@
 //
 // A shard's new leader takes over the sessions of a stand-in: their consumers, and the publishes that have had no
 // answer.
+#include <cassert>
 #include <set>
 
 #include "actors/vhosts/remote/served_stand_in.hpp"
@@ -86,6 +87,8 @@ void ServedStandIn::find_resent_batches(const AttachmentRef& attachment) {
 }
 
 void ServedStandIn::finish_one(const AttachmentRef& attachment) {
+  assert(attachment->stage == Attachment::Stage::resuming && attachment->resuming > 0 &&
+         "a stand-in resumes a shard once");
   if (--attachment->resuming > 0) return;
   attachment->stage = Attachment::Stage::resumed;
   attachment->shard->reattachment.note_report(incarnation_, *attachment->stand_ins);

@@ -2,6 +2,7 @@
 #include "actors/vhosts/remote/shard_requests.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace braid::amqp {
 
@@ -38,6 +39,8 @@ void ShardRequests::request(QueueRequest request, Answer answer, ClientPublish p
 
 void ShardRequests::send_part(const QueueRequest& whole, const std::vector<ShardId>& shards) {
   const NodeId node = *leader_of(shards.front()).node;
+  assert(std::ranges::all_of(shards, [&](ShardId each) { return leader_of(each).node == node; }) &&
+         "a part goes to the leader of all its shards");
   std::uint64_t frame = 0;
   if (shards.size() == whole.shards.size()) {
     frame = send_(node, whole);
