@@ -4,7 +4,8 @@ import pathlib
 import re
 from collections.abc import Iterator
 
-GUARDED = ("actors/log/calls", "actors/routing/origin", "actors/sessions/remote", "actors/vhosts/remote", "cluster/leases")
+GUARDED = ("actors/log/calls", "actors/routing/origin", "actors/sessions/remote", "actors/vhosts/remote",
+           "cluster/leases")
 
 
 def find_unguarded(root: pathlib.Path, code: str) -> Iterator[str]:
