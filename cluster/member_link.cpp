@@ -198,11 +198,6 @@ void MemberLink::lead_to(Loop* home) {
   loop_links_.clear();
 }
 
-void MemberLink::count_bound_connections(bool has_any) {
-  loops_with_bound_connections_ += has_any ? 1 : -1;
-  visit([](MemberRequests& member) { member.look_at_lanes(); });
-}
-
 void MemberLink::set_routing(std::shared_ptr<interest::RoutingLink> routing) {
   const std::lock_guard lock(mutex_);
   routing_ = std::move(routing);
@@ -351,6 +346,7 @@ void MemberLink::show(MemberStatus status) {
   auto shown = std::make_shared<const MemberStatus>(std::move(status));
   const std::lock_guard lock(mutex_);
   status_.swap(shown);
+  if (home_) home_->conditions().wake_node();
 }
 
 void MemberLink::carry(CatalogUpdate update, std::function<void()> seen) {

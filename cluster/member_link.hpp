@@ -73,7 +73,7 @@ class MemberRequests {
   virtual void send(NodeId to, Cargo cargo) = 0;
   /// Closes the connections to a node that has sent something malformed.
   virtual void disconnect(NodeId node, const std::string& sentence) = 0;
-  /// `MemberLink::lanes` or `has_bound_connections` may have changed.
+  /// `MemberLink::lanes` may have changed.
   virtual void look_at_lanes() = 0;
   /// `MemberLink::routing` has something new.
   virtual void look_at_routing() = 0;
@@ -187,9 +187,6 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
 
   /// For the next node of the process.
   std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
-  /// A loop has begun or ceased to have connections that end when a state shard leaves the node. From any thread.
-  void count_bound_connections(bool has_any);
-  bool has_bound_connections() const { return loops_with_bound_connections_ > 0; }
   /// It is set while the node runs, and null before and after. These two may be called from any thread.
   void set_routing(std::shared_ptr<interest::RoutingLink> routing);
   std::shared_ptr<interest::RoutingLink> routing() const;
@@ -234,7 +231,6 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void answer(std::uint64_t batch, std::vector<ApplyResult> results);
 
   const Grow grow_;
-  std::atomic<int> loops_with_bound_connections_ = 0;
   ExpiryClock::Limit clock_limit_ = ExpiryClock::kNoLimit;
   Publish publish_;  ///< the home loop's
   // The member's.

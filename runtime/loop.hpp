@@ -15,15 +15,13 @@
 #include <functional>
 
 #include "model/ids.hpp"
+#include "runtime/conditions.hpp"
 
 namespace braid {
 
 class Disk;
 class Network;
 class PinnedHook;
-
-/// Names a running timer; never reused while a timer of that number runs. Zero names none.
-using TimerId = StrongId<struct TimerIdTag, std::uint64_t>;
 
 class Loop : public caf::execution_unit {
  public:
@@ -46,6 +44,12 @@ class Loop : public caf::execution_unit {
   virtual TimerId after(std::int64_t delay_ms, std::function<void()> fire) = 0;
   /// A timer that has fired or never was is ignored.
   virtual void cancel(TimerId) = 0;
+
+  /// As Conditions::add. From the loop's thread only. Actors use Pinned::when.
+  void when(std::function<bool()> holds, std::function<void()> then, std::int64_t limit_ms = Conditions::kNoLimit) {
+    conditions_.add(std::move(holds), std::move(then), limit_ms);
+  }
+  Conditions& conditions() { return conditions_; }
 
   virtual Disk& disk() = 0;
   virtual Network& network() = 0;
@@ -74,6 +78,7 @@ class Loop : public caf::execution_unit {
 
  private:
   PinnedHook* first_ = nullptr;
+  Conditions conditions_{*this};
 };
 
 /// How a loop finds the actors on it; the base of Pinned.

@@ -48,7 +48,7 @@ void Timer::State::stop() {
   if (!loop) return;
   Loop* const at = loop;
   unlink();
-  at->cancel(id);
+  condition != 0 ? at->conditions().cancel(condition) : at->cancel(id);
   callback = nullptr;
 }
 
@@ -230,6 +230,22 @@ Timer PinnedBase::make_timer(std::function<void()> callback) {
   state->loop = &loop_;
   state->link(&timers_);
   return Timer(std::move(state));
+}
+
+Timer PinnedBase::when(std::function<bool()> holds, std::function<void()> callback, std::int64_t limit_ms) {
+  Timer timer = make_timer(std::move(callback));
+  Timer::State* const state = timer.state_.get();
+  state->condition = loop_.conditions().add([this, holds = std::move(holds)] { return !is_suspended_ && holds(); },
+                                            [this, state] { on_timer(*state); }, limit_ms);
+  return timer;
+}
+
+void PinnedBase::wait_until(std::function<bool()> holds, std::function<void()> callback, std::int64_t limit_ms) {
+  const auto is_due = [this, actor = caf::weak_actor_ptr(actor_.ctrl()), holds = std::move(holds)] {
+    const caf::strong_actor_ptr alive = actor.lock();
+    return !alive || is_suspended_ || actor_.getf(caf::abstract_actor::is_cleaned_up_flag) || holds();
+  };
+  loop_.when(is_due, guard(std::move(callback)), limit_ms);
 }
 
 void PinnedBase::on_timer(Timer::State& fired) {

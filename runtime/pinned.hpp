@@ -47,6 +47,7 @@ class Timer {
   struct State {
     Loop* loop = nullptr;  ///< null when not running
     TimerId id;
+    std::uint64_t condition = 0;  ///< Unless it is 0, this waits for a condition, and `id` is unused.
     State** head = nullptr;
     State* next = nullptr;
     State* previous = nullptr;
@@ -103,6 +104,13 @@ class PinnedBase : public PinnedHook {
     state->id = loop_.after(delay_ms, [this, state] { on_timer(*state); });
     return timer;
   }
+
+  /// Likewise when `holds` returns true, or after `limit_ms` (conditions.hpp). `holds` does not run in `enter`.
+  [[nodiscard]] Timer when(std::function<bool()> holds, std::function<void()> callback,
+                           std::int64_t limit_ms = Conditions::kNoLimit);
+  /// The same for a wait that only the actor's end cancels.
+  void wait_until(std::function<bool()> holds, std::function<void()> callback,
+                  std::int64_t limit_ms = Conditions::kNoLimit);
 
   /// For Promise.
   detail::OpenPromise** open_promises() { return &promises_; }

@@ -63,9 +63,7 @@ Refusal check_key_count(const BasicProperties& properties, std::size_t most) {
 // -- needs ------------------------------------------------------------------------------------------------------------
 
 Access::Access(Caller caller, Services& services)
-    : ConnectionAccess(std::move(caller), services),
-      services_(services),
-      definitions_(is_remote() ? DefinitionsActor(services.queue_stand_in) : services.amqp_definitions) {}
+    : ConnectionAccess(std::move(caller), services), services_(services), definitions_(services.queue_proxy) {}
 
 bool Access::need(Verb verb, const Resource& resource, const security::Decision& decision) {
   if (note(verb, resource, decision)) return true;
@@ -360,8 +358,8 @@ Granted<DefinitionsActor> Access::define(const EmptyQueue& request) {
 
 // -- messages ---------------------------------------------------------------------------------------------------------
 
-/// The stand-in sends the batch once to each node, whatever the loops of its queues.
-void PublishWays::prepare_remote(SealedBatch& sealed) const {
+/// The proxy sends the batch once to each node, whatever the loops of its queues.
+void PublishWays::prepare(SealedBatch& sealed) const {
   services_.mark_batch(sealed.batch);
   if (sealed.targets.size() < 2) return;
   SealedBatch::Target elsewhere{services_.other_nodes_host(), {}};

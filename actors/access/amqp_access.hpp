@@ -17,36 +17,28 @@ using Granted = Result<const Worker*, TopologyError>;
 /// The hosts of queues by their numbers, as one connection reaches them.
 class QueueHosts {
  public:
-  explicit QueueHosts(VhostServices& services)
-      : services_(services), is_remote_(services.is_replicated() || !services.shard_life.is_here()) {}
-  /// The connection has begun in a cluster. It uses the stand-in, which follows the shards.
-  bool is_remote() const { return is_remote_; }
+  explicit QueueHosts(VhostServices& services) : services_(services) {}
   QueueAccess operator[](std::size_t number) const {
-    if (!is_remote_ && number < services_.queues.size()) return services_.queues[number];
-    return number == services_.local_host() ? QueueAccess(services_.local_queues)
-                                            : QueueAccess(services_.queue_stand_in);
+    return number == services_.local_host() ? QueueAccess(services_.local_queues) : services_.queue_access;
   }
 
  private:
   VhostServices& services_;
-  bool is_remote_;
 };
 
 /// Where published messages go.
 class PublishWays {
  public:
   /// Call it before a batch is sent to its targets.
-  void prepare(SealedBatch& sealed) const {
-    if (hosts_.is_remote()) prepare_remote(sealed);
-  }
+  void prepare(SealedBatch& sealed) const;
   Interface<Answers<PublishToQueues, Published>> queue_host(std::size_t number) const { return hosts_[number]; }
-  DelayActor delays() const { return hosts_.is_remote() ? DelayActor(services_.queue_stand_in) : services_.delays; }
+  DelayActor delays() const { return services_.delay_proxy; }
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
   bool is_wanted_elsewhere(std::string_view name) const { return services_.is_wanted_elsewhere(name); }
   bool may_be_wanted_by_services(std::string_view name) const { return services_.may_be_wanted_by_services(name); }
   Interface<Answers<FindSubscribers, SubscribersFound>> routers_of_service_host() const {
-    return services_.queue_stand_in;
+    return services_.queue_proxy;
   }
   const InterestTable& interest() const { return services_.interest; }
   Interface<Answers<FindSubscribers, SubscribersFound>> router(std::size_t loop) const {
@@ -56,7 +48,6 @@ class PublishWays {
  private:
   friend class Access;
   explicit PublishWays(VhostServices& services) : services_(services), hosts_(services) {}
-  void prepare_remote(SealedBatch& sealed) const;
 
   VhostServices& services_;
   QueueHosts hosts_;
@@ -112,11 +103,10 @@ class Access final : public ConnectionAccess {
 
   DeliveryUpkeep queue_host(std::size_t number) const { return ways_.hosts_[number]; }
   /// For direct replies to other nodes.
-  Interface<Answers<PassReplies, RepliesPassed>> other_nodes() const { return services_.queue_stand_in; }
+  Interface<Answers<PassReplies, RepliesPassed>> other_nodes() const { return services_.queue_proxy; }
 
-  bool is_remote() const { return ways_.hosts_.is_remote(); }
   NodeId node() const { return NodeId{services_.settings.node_id}; }
-  bool is_other_node(NodeId other) const { return other != node() && services_.is_replicated(); }
+  bool is_other_node(NodeId other) const { return other != node(); }
   ConnectionNumber connection(std::uint64_t actor_id) const { return connection_number({node(), actor_id}); }
   /// Then this node's definitions may be out of date, and nothing is to be routed.
   bool lacks_lease() const { return services_.lacks_quorum || services_.lacks_lease(); }
@@ -124,9 +114,7 @@ class Access final : public ConnectionAccess {
   /// On this node, or on one that leads queues.
   bool is_memory_short() const { return services_.budget.exceeded() || services_.follower->is_memory_short; }
   /// On a node that leads queues.
-  bool is_disk_short() const {
-    return (services_.serves_directly && services_.disk_space->low()) || services_.follower->is_disk_short;
-  }
+  bool is_disk_short() const { return services_.has_no_room_for_publishers() || services_.follower->is_disk_short; }
 
  private:
   Granted<DefinitionsActor> definitions_if(bool allowed) const;

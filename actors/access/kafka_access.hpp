@@ -111,7 +111,7 @@ class Access final : public ConnectionAccess {
   OpenTopic open_topic_of_group(Verb verb, std::string_view group, std::string_view name);
   TopicList list_topics() const;
   /// Where the records wait that are delayed on their way to a topic that was opened for writing.
-  const DelayActor& delays(const OpenTopic&) const { return services_.reach_delays(); }
+  const DelayActor& delays(const OpenTopic&) const { return services_.delay_proxy; }
   /// For the catalog. A name that is none stays as it is, and is refused there.
   std::string whole_topic(std::string_view name) const;
   /// What the client calls a topic that it has opened.

@@ -42,14 +42,10 @@ void Access::connect(std::string_view client_id) {
   whole_id_ = whole_client_id(tenant(), client_id);
 }
 
-void Access::choose_way_to_state() {
-  is_remote_ = services_.is_replicated();
-  if (is_remote_) stand_in_ = &services_.stand_ins.at(services_.loop_of(client_shard(services_, whole_id_)));
-}
-
-SubscriptionUpkeep Access::router_of_share(std::uint64_t share) const {
-  if (is_remote_) return *stand_in_;
-  return services_.routers[routing::SharedGroups::loop_of(share, services_.loops)];
+std::shared_ptr<DeliveryQueue> Access::make_delivery_queue() const {
+  auto queue = std::make_shared<DeliveryQueue>(queue_limits(services_.settings.mqtt_protocol), services_.budget);
+  if (!services_.has_spill_logs()) queue->stay_in_memory();
+  return queue;
 }
 
 Access::LastName& Access::last_name(Verb verb) {
@@ -129,7 +125,7 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
                            Acknowledger::Receipt receipt, Timestamp now) {
   if (!allow_publish(delayed.name)) return false;
   if (check_disk()) return refuse_over_quota(acknowledger, receipt);
-  if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, services_.reach_delays(), tenant());
+  if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, services_.delay_proxy, tenant());
   acknowledger.expect(receipt);
   // Later there is nobody to tell.
   const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);

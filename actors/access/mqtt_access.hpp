@@ -19,8 +19,9 @@ using SessionUpkeep = Interface<Answers<ClaimClient, ClientClaimed>, Takes<Relea
                                 Answers<NoteIds, IdsNoted>, Takes<PublishWill>, Takes<Deliver>>;
 using NewSubscriptions = Interface<Answers<braid::Subscribe, Subscribed>>;
 using StoredSubscriptions = Interface<Answers<ChangeSubscriptions, SubscriptionsChanged>>;
-/// Whatever comes from these two passes `receive`.
-using RetainedSearch = Interface<Answers<FindRetained, RetainedFound>, Answers<QueueRetained, RetainedQueued>>;
+/// Whatever comes from these three passes `receive`.
+using RetainedSearch = Interface<Answers<FindRetained, RetainedFound>>;
+using RetainedQueuing = Interface<Answers<QueueRetained, RetainedQueued>>;
 using SessionQueue = DeliveryUpkeep::extend<Answers<StartConsuming, ConsumeStarted>>;
 
 /// A Publisher that takes messages from its Access only.
@@ -50,10 +51,6 @@ class Access final : public ConnectionAccess {
 
   /// Behind the log-in, and before all that follows.
   void connect(std::string_view client_id);
-  /// For a client's session, before its claim: in a cluster it uses the stand-in, which follows the shards.
-  void choose_way_to_state();
-  bool is_remote() const { return is_remote_; }
-  bool is_in_cluster() const { return services_.is_replicated(); }
   /// Whether this node has lacked its lease for a while.
   bool is_cut_off() const { return services_.cluster_interest.is_cut_off(); }
   /// As the broker knows it.
@@ -93,8 +90,8 @@ class Access final : public ConnectionAccess {
    public:
     Subscriber() = default;
     explicit operator bool() const { return access_ != nullptr; }
-    NewSubscriptions router(std::size_t loop) const { return access_->router_or_stand_in<NewSubscriptions>(loop); }
-    StoredSubscriptions registry() const { return access_->registry_or_stand_in<StoredSubscriptions>(); }
+    NewSubscriptions router(std::size_t loop) const { return access_->router_or_proxy<NewSubscriptions>(loop); }
+    StoredSubscriptions registry() const { return access_->proxy(); }
 
    private:
     friend class Access;
@@ -114,7 +111,7 @@ class Access final : public ConnectionAccess {
   /// For filters that were granted before. What comes of them passes `receive`.
   Subscriber subscribe_again() const { return Subscriber(*this); }
   bool may_keep_shared(std::string_view whole_filter);
-  StoredSubscriptions unsubscribe() const { return registry_or_stand_in<StoredSubscriptions>(); }
+  StoredSubscriptions unsubscribe() const { return proxy(); }
   Bytes whole_filter(std::string_view filter) const;
   /// Whether the client gets a message. `name` becomes what it is told, until the next call.
   bool receive(std::string_view& name) { return is_unlimited() || may_receive(name); }
@@ -123,19 +120,19 @@ class Access final : public ConnectionAccess {
     return is_unlimited() || (may_receive(name) && !is_key_denied(name, message));
   }
 
-  SessionUpkeep registry() const { return registry_or_stand_in<SessionUpkeep>(); }
+  SessionUpkeep registry() const { return proxy(); }
 
   /// `loop` is as SessionState::router_of returns it.
-  SubscriptionUpkeep router(std::size_t loop) const { return router_or_stand_in<SubscriptionUpkeep>(loop); }
-  SubscriptionUpkeep router_of_share(std::uint64_t share) const;
-  RetainedSearch retained() const {
-    return is_remote_ ? RetainedSearch(*stand_in_) : RetainedSearch(services_.retained);
-  }
-  SessionQueue host_of(QueueId queue) const {
-    return is_remote_ ? SessionQueue(*stand_in_) : SessionQueue(services_.queues[services_.loop_of(shard_of(queue))]);
-  }
+  SubscriptionUpkeep router(std::size_t loop) const { return router_or_proxy<SubscriptionUpkeep>(loop); }
+  SubscriptionUpkeep shared_groups() const { return proxy(); }
+  RetainedSearch retained() const { return services_.retained; }
+  RetainedQueuing retained_queuing() const { return proxy(); }
+  SessionQueue queue() const { return services_.queue_access; }
+  /// For a session that ends with its connection.
+  std::shared_ptr<DeliveryQueue> make_delivery_queue() const;
   template <class Self>
   void work_on(DeliveryQueue& queue, Self* self, std::function<void()> changed) {
+    if (!services_.has_spill_logs()) queue.stay_in_memory();
     queue.work(self, services_, std::move(changed));
   }
 
@@ -156,22 +153,16 @@ class Access final : public ConnectionAccess {
   /// Returns true, since the message was allowed.
   bool refuse_over_quota(Acknowledger& acknowledger, Acknowledger::Receipt receipt);
   security::Decision decide_filter(std::string_view filter, bool shared) const;
-  const ClientRegistry& own_registry() const {
-    return services_.clients[services_.loop_of(client_shard(services_, whole_id_))];
+  const SessionProxy& proxy() const {
+    return services_.proxies.at(services_.loop_of(client_shard(services_, whole_id_)));
   }
   template <class Handle>
-  Handle registry_or_stand_in() const {
-    return is_remote_ ? Handle(*stand_in_) : Handle(own_registry());
-  }
-  template <class Handle>
-  Handle router_or_stand_in(std::size_t loop) const {
-    return is_remote_ && loop != services_.loop.index().value ? Handle(*stand_in_) : Handle(services_.routers[loop]);
+  Handle router_or_proxy(std::size_t loop) const {
+    return loop != services_.loop.index().value ? Handle(proxy()) : Handle(services_.routers[loop]);
   }
 
   SessionServices& services_;
   std::string whole_id_;
-  bool is_remote_ = false;
-  const SessionStandIn* stand_in_ = nullptr;  ///< It is set if the session is remote.
   std::unique_ptr<CheckedPublisher> publisher_;
   std::unique_ptr<CheckedDelays> delays_;
   std::unique_ptr<std::array<LastName, 2>> last_names_;

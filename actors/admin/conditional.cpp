@@ -9,7 +9,7 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kTryTurnAgainMs = 2, kWaitForTurnMs = 10'000;
+constexpr std::int64_t kWaitForTurnMs = 10'000;
 
 /// Of all loops. A flag and no queue: there are a few such changes a day.
 std::atomic_flag is_turn_taken;
@@ -32,7 +32,9 @@ void await_turn(Loop& loop, ConditionalChange asked, std::int64_t until_ms) {
   if (is_turn_taken.test_and_set()) {
     if (loop.now_ms() >= until_ms)
       return asked.reply(error_at(asked.path, 503, "overloaded", "timed out waiting for other conditional changes"));
-    loop.after(kTryTurnAgainMs, [&loop, asked = std::move(asked), until_ms] { await_turn(loop, asked, until_ms); });
+    loop.when([] { return !is_turn_taken.test(); },
+              [&loop, asked = std::move(asked), until_ms] { await_turn(loop, asked, until_ms); },
+              until_ms - loop.now_ms());
     return;
   }
   const AdminAnswer reply = [turn = std::make_shared<TurnToChange>(), to = asked.reply](AdminResponse response) {

@@ -242,7 +242,7 @@ void HttpSession::check_rights_and_run() {
   constexpr std::int64_t kRepeatReadsMs = 5000;
   const bool is_probe =
       path_ == "/livez" || path_ == "/readyz" || path_ == "/healthz" || path_.starts_with("/api/health");
-  if (!read_ && route_.route->method == "GET" && !is_probe && !services_.serves_directly && port_.knows_users)
+  if (!read_ && route_.route->method == "GET" && !is_probe && services_.is_in_cluster && port_.knows_users)
     read_ = std::make_unique<Read>(Read{query_values_, loop().now_ms() + kRepeatReadsMs});
   // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
   const bool doubts_rights =

@@ -65,7 +65,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
-  bool is_bound_to_shards() const override { return !access_.is_remote(); }
 
  protected:
   behavior_type make_behavior() override;

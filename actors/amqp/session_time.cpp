@@ -13,7 +13,7 @@
 namespace braid::amqp {
 
 namespace {
-constexpr std::int64_t kShortageCheckMs = 100, kLeaseCheckMs = 50;
+constexpr std::int64_t kShortageCheckMs = 100;
 /// Only a tick notices that the virtual host is deleted.
 constexpr std::int64_t kLongestTickMs = 30'000;
 }  // namespace
@@ -143,12 +143,13 @@ bool Session::awaits_lease() {
   if (wants_blocked_notice_ && !blocked_ && std::exchange(is_told_of_no_quorum_, is_cut_off) != is_cut_off)
     is_cut_off ? write(0, ConnectionBlocked{"the node has no quorum"}) : write(0, ConnectionUnblocked{});
   if (lacks_lease)
-    lease_timer_ = after(kLeaseCheckMs, [this] {
-      lease_timer_.cancel();
-      turn([this] {
-        if (is_open()) awaits_lease();
-      });
-    });
+    lease_timer_ = when([this, is_cut_off] { return !access_.lacks_lease() || access_.is_cut_off() != is_cut_off; },
+                        [this] {
+                          lease_timer_.cancel();
+                          turn([this] {
+                            if (is_open()) awaits_lease();
+                          });
+                        });
   return lacks_lease;
 }
 

@@ -134,10 +134,11 @@ void Connection::received(ReceiveBuffer& buffer) {
 
 bool Connection::awaits_lease() {
   if (!is_open() || !access_.lacks_lease()) return false;
-  lease_timer_ = after(kPostponedMs, [this] {
-    lease_timer_.cancel();
-    go_on([this] { awaits_lease(); });
-  });
+  lease_timer_ = when([this] { return !access_.lacks_lease(); },
+                      [this] {
+                        lease_timer_.cancel();
+                        go_on([this] { awaits_lease(); });
+                      });
   return true;
 }
 

@@ -14,7 +14,7 @@ namespace braid::amqp10 {
 namespace {
 constexpr std::uint32_t kPeekedAtOnce = 256;
 /// For deliveries of the link before to reach the disk.
-constexpr std::int64_t kDoubtMs = 5000, kDoubtStepMs = 5;
+constexpr std::int64_t kDoubtMs = 5000;
 /// Of a session: deliveries that are remembered until their sender settles them.
 constexpr std::size_t kMostRemembered = 4 * Ledgers::most_tags;
 /// Of an entry of an unsettled map beside its tag, and of the map and the frame around them, at most.
@@ -142,12 +142,14 @@ void Connection::await_ledger(std::int64_t until_ms) {
   if (!attaching_->link.in.ledger->is_in_doubt() || loop().now_ms() >= until_ms)
     return accept_attach(Link::Kind::messages);
   ++waits_;
-  ledger_timer_ = after(kDoubtStepMs, [this, until_ms] {
-    go_on([&] {
-      --waits_;
-      await_ledger(until_ms);
-    });
-  });
+  ledger_timer_ = when([this] { return !attaching_ || !attaching_->link.in.ledger->is_in_doubt(); },
+                       [this, until_ms] {
+                         go_on([&] {
+                           --waits_;
+                           await_ledger(until_ms);
+                         });
+                       },
+                       until_ms - loop().now_ms());
 }
 
 /// Puts the broker's unsettled map in place of the client's; `room` has its bytes.

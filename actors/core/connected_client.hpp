@@ -71,8 +71,6 @@ class ConnectedClient {
   virtual void kick(std::string_view reason) = 0;
   /// Settings have changed that say who may be connected: it ends if it may not.
   virtual void reconsider() {}
-  /// Whether it talks to this node's shard services directly, and so has to end when the shards move.
-  virtual bool is_bound_to_shards() const { return false; }
 
  protected:
   ~ConnectedClient() = default;

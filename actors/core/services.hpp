@@ -51,9 +51,6 @@ struct LoopServices {
   std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
   bool is_in_cluster = false;  ///< The catalog assigns the shards.
-  /// Clients may use the shards' services directly. That holds on a single node, and after it has grown until a state
-  /// shard leaves it.
-  bool serves_directly = true;
   /// It is this node for as long as `shard_life` is here, and follows the catalog otherwise.
   cluster::ServiceHost service_host;
   /// The node misses most of the catalog's voters, or of the default replica set.
@@ -61,7 +58,11 @@ struct LoopServices {
   /// It has told its sessions to end some time ago. They are to wait for no more answers.
   bool abandons_sessions = false;
   /// Whether MQTT and AMQP publishers have to wait for space here. In a cluster they wait for their shards' leaders.
-  bool has_no_room_for_publishers() const { return serves_directly && disk_space->low(); }
+  bool has_no_room_for_publishers() const { return !is_in_cluster && disk_space->low(); }
+  /// The node has started alone, and lets no client in until what they publish finds all who are to have it.
+  bool is_starting_alone() const {
+    return shard_life.phase() == ShardLife::Phase::loading && shard_life.leadership()->is_initial;
+  }
   std::shared_ptr<const cluster::Loans> loans;  ///< never null
   ShardLife shard_life{loop};                   ///< Of the cluster's services.
   ShardLives shard_lives;

@@ -79,8 +79,7 @@ void ShardLife::drop_waiting_work() {
 }
 
 void ShardLife::wait_in_drain_for(std::function<bool()> is_idle, std::optional<Lifetime> lifetime) {
-  drain_checks_.add([is_idle = std::move(is_idle)](bool& is_drained) { is_drained = is_drained && is_idle(); },
-                    std::move(lifetime));
+  drain_checks_.add([is_idle = std::move(is_idle)](bool& is_drained) { is_drained &= is_idle(); }, std::move(lifetime));
 }
 
 bool ShardLife::is_drained() {

@@ -126,7 +126,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::size_t sending_ = 0, sending_bytes_ = 0;  ///< messages that are not answered
   BudgetShare memory_;
   std::size_t routing_delayed_ = 0, filter_bytes_ = 0;
-  std::size_t open_joins_ = 0;  ///< Shared subscriptions that the stand-in has not answered.
+  std::size_t open_joins_ = 0;  ///< Shared subscriptions that the proxy has not answered.
   bool awaits_hook_ = false;
   /// Of a connection: in its stream, and at its gate.
   std::size_t unsent_bytes();
@@ -163,8 +163,6 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   bool needs_share_link(std::string_view whole_filter) const;
   Subscribe request_for(const Bytes& whole_filter, std::uint32_t identifier, bool is_linked);
   void join_shared(const Subscribe& request, const ext::Done& then);
-  /// Moves the shared subscriptions that were made on a single node, once that is part of a cluster.
-  void link_shared_filters();
   void leave_filter(const Bytes& whole, bool is_linked);
   /// False when its client is so far behind that it is about to be closed.
   bool deliver(const Delivery& delivery);
@@ -203,7 +201,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::map<std::uint64_t, PartitionId> fetches_;  ///< that are neither answered nor cancelled
   std::uint64_t share_member_ = 0;                ///< Its number at the share link.
   std::optional<SharedMember> shared_member_;
-  bool has_used_shards_ = false, watches_for_cluster_ = false;
+  bool has_used_shards_ = false;
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 

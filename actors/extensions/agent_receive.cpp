@@ -80,9 +80,6 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
     by_identifier_[filter.identifier = static_cast<std::uint32_t>(number % kMostIdentifier + 1)] = &filter;
     filter.is_linked = needs_share_link(it.whole.view());
   }
-  if (serves_protocol_ && !filter.is_linked && mqtt::is_shared(it.whole.view()) &&
-      !std::exchange(watches_for_cluster_, true))
-    services.cluster_interest.watch(guard([this] { link_shared_filters(); }), lifetime());
   filter.subscriptions.insert(number);
   filter_bytes_ += kSubscriptionBytes + 3 * it.whole.size();
   caller_.announce_subscription(it.filter);
@@ -97,7 +94,7 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
 }
 
 bool ExtensionAgent::needs_share_link(std::string_view whole) const {
-  return (shard_epoch_ || serves_protocol_) && services.is_replicated() && mqtt::is_shared(whole);
+  return (shard_epoch_ || serves_protocol_) && mqtt::is_shared(whole);
 }
 
 Subscribe ExtensionAgent::request_for(const Bytes& whole, std::uint32_t identifier, bool is_linked) {
@@ -108,17 +105,6 @@ Subscribe ExtensionAgent::request_for(const Bytes& whole, std::uint32_t identifi
           .subscriber = this,
           .filters = {{whole, {.qos = 1, .subscription_identifier = identifier}}},
           .tenant = tenant_number_of_client(mqtt_->whole_id())};
-}
-
-void ExtensionAgent::link_shared_filters() {
-  for (auto& [text, filter] : filters_) {
-    if (filter.is_linked || !needs_share_link(text)) continue;
-    filter.is_linked = true;
-    const Bytes whole = Bytes::copy(text);
-    if (!shared_member_) shared_member_.emplace(*this);
-    shared_member_->join(request_for(whole, filter.identifier, true),
-                         [this, whole](bool) { leave_filter(whole, false); });
-  }
 }
 
 void ExtensionAgent::lose_shared_subscriptions() {

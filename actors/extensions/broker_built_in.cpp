@@ -8,7 +8,7 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kCheckAgainMs = 10, kAwaitOthersMs = 10'000;
+constexpr std::int64_t kAwaitOthersMs = 10'000;
 
 }  // namespace
 
@@ -16,7 +16,8 @@ void BrokerVerbs::await(const std::function<bool()>& condition, const char* fail
                         const ext::Done& done) {
   if (condition()) return it_.finish(done, {});
   if (it_.loop().now_ms() >= deadline_ms) return it_.finish(done, {ext::Status::Code::unavailable, failure});
-  it_.start_timer(kCheckAgainMs, [=, this] { await(condition, failure, deadline_ms, done); });
+  it_.wait_until(
+      condition, [=, this] { await(condition, failure, deadline_ms, done); }, deadline_ms - it_.loop().now_ms());
 }
 
 void BrokerVerbs::find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,

@@ -10,22 +10,22 @@ SharedMember::SharedMember(ExtensionAgent& agent)
     : agent_(agent),
       client_id_(whole_client_id(agent.caller().tenant(),
                                  fmt::format("$extension/{}/{:016x}", agent.extension.name, agent.loop().random()))),
-      stand_in_(agent.services.stand_ins.at(agent.services.loop_of(mqtt::client_shard(agent.services, client_id_)))) {}
+      proxy_(agent.services.proxies.at(agent.services.loop_of(mqtt::client_shard(agent.services, client_id_)))) {}
 
 void SharedMember::join(Subscribe request, std::function<void(bool)> done) {
   when_claimed([this, request = std::move(request), done = std::move(done)] {
     ask(
-        &agent_, stand_in_, request, [done](const Subscribed&) { done(true); },
+        &agent_, proxy_, request, [done](const Subscribed&) { done(true); },
         [done](const caf::error&) { done(false); });
   });
 }
 
 void SharedMember::leave(const Bytes& filter) {
-  when_claimed([this, filter] { agent_.send(stand_in_, ForgetSession{0, {filter}}); });
+  when_claimed([this, filter] { agent_.send(proxy_, ForgetSession{0, {filter}}); });
 }
 
 void SharedMember::release() {
-  agent_.send(stand_in_, mqtt::ReleaseClient{client_id_, agent_.id(), nullptr, nullptr});
+  agent_.send(proxy_, mqtt::ReleaseClient{client_id_, agent_.id(), nullptr, nullptr});
   ++releases_;
   is_claimed_ = false;
   waiting_.clear();
@@ -49,7 +49,7 @@ void SharedMember::claim() {
   const mqtt::ClaimClient request{
       .client_id = client_id_, .connection = agent_.id(), .owner = mqtt::TakeoverTarget(AgentActor(&agent_))};
   ask(
-      &agent_, stand_in_, request, [take_answer](const mqtt::ClientClaimed& reply) { take_answer(reply.granted); },
+      &agent_, proxy_, request, [take_answer](const mqtt::ClientClaimed& reply) { take_answer(reply.granted); },
       [take_answer](const caf::error&) { take_answer(false); });
 }
 

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // In a cluster, a client of an extension's protocol joins shared subscriptions as a clean MQTT session does: it claims
-// a client identifier of its own at a stand-in (actors/sessions/remote/). The stand-in keeps it in its groups while
+// a client identifier of its own at a proxy (actors/sessions/remote/). The proxy keeps it in its groups while
 // leaders change.
 #pragma once
 
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "actors/routing/interface.hpp"
-#include "actors/sessions/remote/stand_in.hpp"
+#include "actors/sessions/remote/proxy.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
@@ -20,7 +20,7 @@ class ExtensionAgent;
 
 class SharedMember {
  public:
-  /// Call all functions in the agent's context, because the stand-in knows its sessions by the senders of messages.
+  /// Call all functions in the agent's context, because the proxy knows its sessions by the senders of messages.
   explicit SharedMember(ExtensionAgent& agent);
 
   /// `done` gets false if the subscription has failed.
@@ -31,12 +31,12 @@ class SharedMember {
 
  private:
   void claim();
-  /// The stand-in takes no other request until the claim is granted.
+  /// The proxy takes no other request until the claim is granted.
   void when_claimed(std::function<void()> work);
 
   ExtensionAgent& agent_;
   const std::string client_id_;
-  const mqtt::SessionStandIn stand_in_;
+  const mqtt::SessionProxy proxy_;
   bool is_claimed_ = false;
   std::uint64_t releases_ = 0;  ///< The answer to a claim from before the last release is ignored.
   std::vector<std::function<void()>> waiting_;

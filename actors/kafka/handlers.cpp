@@ -66,13 +66,13 @@ bool is_leader_changing(const Session& session) {
 }
 
 void await_leader(Session& session, std::int64_t until_ms, std::function<void()> then) {
-  constexpr std::int64_t look_again_ms = 20;
   if (session.loop().now_ms() >= until_ms || !is_leader_changing(session)) {
     then();
     return session.release_requests();
   }
-  session.loop().after(look_again_ms,
-                       session.guard([&session, until_ms, then] { await_leader(session, until_ms, then); }));
+  session.wait_until([&session] { return !is_leader_changing(session); },
+                     [&session, until_ms, then] { await_leader(session, until_ms, then); },
+                     until_ms - session.loop().now_ms());
 }
 
 /// For a request whose answer names the leader. Told one that is gone, librdkafka asks again only after a second, and

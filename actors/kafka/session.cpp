@@ -195,7 +195,6 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
 /// nobody owes it an answer. So the gate bounds what small requests add past the budget, if they stay small at work.
 bool Session::has_room_for(std::string_view frame) {
   constexpr std::size_t large_bytes = 1u << 20;
-  constexpr std::int64_t look_again_ms = 20;
   const auto key = static_cast<ApiKey>(
       load_big<std::uint16_t>(reinterpret_cast<const std::uint8_t*>(frame.data()) + frame_prefix_bytes));
   const std::size_t bytes = working_bytes(key, frame.size());
@@ -204,9 +203,12 @@ bool Session::has_room_for(std::string_view frame) {
   const MemoryBudget& budget = services_.budget;
   // The parts of the budget add up to more than the whole. What goes past that waits as the largest would: for all
   // others.
-  const auto asked = [&] { return budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes; };
-  if (draining_ || (bytes <= large_bytes ? !budget.holds_back(may_take) : budget.has_room_for(asked()))) return true;
-  room_timer_ = after(look_again_ms, [this] {
+  const auto may_begin = [this, &budget, bytes, may_take] {
+    const std::uint64_t asked = budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes;
+    return draining_ || (bytes <= large_bytes ? !budget.holds_back(may_take) : budget.has_room_for(asked));
+  };
+  if (may_begin()) return true;
+  room_timer_ = when(may_begin, [this] {
     if (!ended_ && has_stream()) put_back_pressure();
   });
   return false;

@@ -23,7 +23,6 @@ namespace {
 constexpr std::size_t kBytesBesideFrame = 1024, kEnoughPreparedBytes = 1 << 20, kPreparedHereBytes = 8 << 10;
 /// A source that is recreated and then restored has an earlier id again.
 constexpr std::size_t kMaxIdsOfPartition = 3;
-constexpr std::int64_t kAwaitMemoryMs = 50;
 /// After this time it asks again whether another flow still brings the records that this one skips.
 constexpr std::int64_t kSkipForMs = 2000;
 
@@ -92,8 +91,11 @@ void RecordReceiver::prepare_next() {
   if (waiting_.empty() || prepared_bytes_ >= kEnoughPreparedBytes) return commit_prepared();
   // A batch grows when it is inflated. Waiting frames are counted too, so one that waits with nothing prepared or
   // committing could wait for itself.
-  if (connection_.services.budget.exceeded() && (!prepared_.empty() || is_committing_)) {
-    next_step_ = connection_.after(kAwaitMemoryMs, [this] { prepare_next(); });
+  const auto may_go_on = [this] {
+    return !connection_.services.budget.exceeded() || (prepared_.empty() && !is_committing_);
+  };
+  if (!may_go_on()) {
+    next_step_ = connection_.when(may_go_on, [this] { prepare_next(); });
     return commit_prepared();
   }
   is_preparing_ = true;

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/log/services.hpp"
 
+#include "actors/log/calls/multiplexer.hpp"
 #include "actors/log/delivery/destinations.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/reserved_offsets.hpp"
@@ -13,7 +14,8 @@ LogServices::LogServices(Loop& own_loop, std::size_t number_of_loops, const Sett
                          const RouteTable& route_table, MemoryBudget& memory_budget)
     : LoopServices(own_loop, number_of_loops, node_settings, memory_budget),
       routes(route_table),
-      health(std::make_shared<NodeHealth>(number_of_loops)) {}
+      health(std::make_shared<NodeHealth>(number_of_loops)),
+      multiplexer(std::make_unique<calls::Multiplexer>(*this)) {}
 
 LogServices::~LogServices() = default;
 
@@ -66,8 +68,7 @@ bool LogServices::serves(ShardId shard) const {
 }
 
 bool LogServices::lacks_lease() {
-  if (!is_replicated() || cluster_interest.leased_snapshot()) return false;
-  return !serves_directly || cluster_interest.own_incarnation() != 0;
+  return is_replicated() && !cluster_interest.leased_snapshot() && !cluster_interest.awaits_first_lease();
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {

@@ -36,6 +36,9 @@ class ShardLog;
 struct SharedAppendRequest;
 class DeadLetterWriter;
 class TopicSchemas;
+namespace calls {
+class Multiplexer;
+}
 namespace cluster {
 class Lane;
 class MemberLink;
@@ -67,6 +70,7 @@ struct LogServices : LoopServices {
   std::shared_ptr<QuotaBuckets> quota_buckets;  ///< likewise
   /// They are called on this loop every few seconds while the disk has too little left, and remove what they can.
   Listeners<> when_disk_is_low;
+  Listeners<> assignments_changed;  ///< `loans` has.
   Directory directory;
   /// By what they ask of a partition's place; see Reach.
   PartitionClient partitions, led_partitions, own_partitions;
@@ -105,6 +109,8 @@ struct LogServices : LoopServices {
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
   std::function<void(NodeId, const cluster::ShardMessage&)> hear_remote = [](NodeId, const cluster::ShardMessage&) {};
   std::array<calls::Handler, calls::kKinds> call_handlers;  ///< By kind. See calls::serve.
+  const std::unique_ptr<calls::Multiplexer> multiplexer;
+  std::vector<calls::Multiplexer*> multiplexers;  ///< By loop.
 
   /// Calls back with true when this loop has all that the catalog had committed at the time of the call.
   std::function<void(std::function<void(bool)>)> read_catalog;
@@ -142,7 +148,7 @@ struct LogServices : LoopServices {
   bool serves(ShardId shard) const;
   /// Whether the node runs the cluster's services, and their epoch is not over.
   bool runs_services() const { return shard_life.is_here() && !shard_life.leadership()->is_over(); }
-  /// Whether other nodes may have taken over from this one. A node that has just grown has no other nodes.
+  /// Whether other nodes may have taken over from this one. A founder has no other nodes before its first lease.
   bool lacks_lease();
   /// These three go by the catalog, whoever leads the shard by now. It may have no leader (cluster::kNoLeader).
   NodeId leader_of(ShardId shard) const;
@@ -163,6 +169,8 @@ struct LogServices : LoopServices {
   /// perhaps by a route that has gone since.
   LoopSet interested_loops(const Topic& topic, bool has_names = false) const;
 
+  /// Whether a slow client's messages may wait in a log (spill/). In a cluster they stay in memory.
+  bool has_spill_logs() const { return !is_replicated(); }
   /// Whether what is published here has to go through `origin`, which finds the subscribers on all nodes.
   bool routes_across_nodes() const { return is_replicated(); }
 

@@ -88,8 +88,11 @@ void StateLog::write_slice(PinnedBase* self, Fill fill) {
 }
 
 void StateLog::finish_snapshot(PinnedBase* self) {
-  if (!in_flight_.empty() && in_flight_.front().number < snapshot_->first_put) {
-    finish_later_ = self->after(kFinishLaterMs, [this, self] { finish_snapshot(self); });
+  const auto has_no_earlier_put = [this] {
+    return !snapshot_ || in_flight_.empty() || in_flight_.front().number >= snapshot_->first_put;
+  };
+  if (!has_no_earlier_put()) {
+    finish_later_ = self->when(has_no_earlier_put, [this, self] { finish_snapshot(self); });
     return;
   }
   // Where nothing was live nothing was waited for, and what is on its way is not known to be behind the cut.

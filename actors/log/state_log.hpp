@@ -133,7 +133,7 @@ class StateLog {
  private:
   /// Batches of one `put`: what it says is durable as a whole, but for what is larger than any read of a client.
   static constexpr std::size_t kPutBytes = 4u << 20;
-  static constexpr std::int64_t kReadAgainMs = 1000, kFinishLaterMs = 10;
+  static constexpr std::int64_t kReadAgainMs = 1000;
   /// The log grows by so much before a snapshot that failed is tried again.
   static constexpr std::uint64_t kTryAgainBytes = 1u << 20;
 

@@ -283,8 +283,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// This node's report, or else the next change of the replicas and leaders if it leads the catalog.
   Bytes placement_command() {
     if (!noted_) return {};
-    const NodeReport::Own own{lanes(), options_.place.traits.is_journal, first_epoch_,
-                              options_.link->has_bound_connections() ? placement_.state_shards() : 0};
+    const NodeReport::Own own{lanes(), options_.place.traits.is_journal, first_epoch_};
     if (Bytes report = report_.state_command(own, loop().now_ms()); !report.empty() || !leads_catalog()) return report;
     const Situation now = situation();
     if (const auto next = next_default_set(now, *known_.assignments, known_.reports); next != *noted_)

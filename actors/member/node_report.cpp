@@ -63,8 +63,6 @@ Bytes NodeReport::state_command(const Own& own, std::int64_t now_ms) const {
     report.remains = lanes->remains;
     report.room = lanes->room;
     report.in_memory = lanes->in_memory;
-    for (ShardId shard{0}; shard.value < own.bound_shards; ++shard.value)
-      if (known.assignments->of(shard).leader == node_) report.in_memory.insert(shard);
   } else if (last) {
     report.room = last->room;
   }

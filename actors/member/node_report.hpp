@@ -33,7 +33,6 @@ class NodeReport {
     std::optional<cluster::LaneStatus> lanes;
     bool may_lead = false;  ///< Its roles allow that.
     LeaderEpoch first_epoch{0};
-    std::uint32_t bound_shards = 0;  ///< A move of the first so many shards would end connections.
   };
   Bytes state_command(const Own& own, std::int64_t now_ms) const;
 

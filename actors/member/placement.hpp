@@ -41,7 +41,6 @@ class Placement {
   void forget_observations();
 
   Candidates find_candidates(const Input& input) const;
-  std::uint32_t state_shards() const { return state_shards_; }
 
   struct Plans {
     cluster::MovePlan moves = cluster::make_move_plan(), moves_after_rebalance = moves;

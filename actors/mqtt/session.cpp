@@ -161,10 +161,11 @@ bool Session::waits_for_memory(std::size_t read_bytes) {
   if (awaits_memory_) return true;
   if (!services_.budget.holds_back(read_bytes) || budget_.bytes() != 0) return false;
   awaits_memory_ = true;
-  loop().after(kLookForMemoryMs, guard([this] {
-                 awaits_memory_ = false;
-                 put_back_pressure();
-               }));
+  wait_until([this, read_bytes] { return !services_.budget.holds_back(read_bytes); },
+             [this] {
+               awaits_memory_ = false;
+               put_back_pressure();
+             });
   return true;
 }
 
@@ -294,7 +295,7 @@ void Session::put_back_pressure() {
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && publishing_bytes() > most_bytes / 2) return;
   paused_ = full;
-  if (full && phase_ == Phase::connected && !ping_timer_.running() && access_.is_in_cluster()) answer_unread_pings();
+  if (full && phase_ == Phase::connected && !ping_timer_.running()) answer_unread_pings();
   if (full)
     stream().pause_reading();
   else

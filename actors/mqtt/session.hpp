@@ -9,7 +9,7 @@
 // disk is full), session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the
 // queue of a session with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away,
 // rates), session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
-// Extensions see messages in session_hooks.cpp. In a cluster it reaches its state through a stand-in
+// Extensions see messages in session_hooks.cpp. It reaches its state through a proxy
 // (actors/sessions/remote/).
 #pragma once
 
@@ -62,7 +62,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string why_denied(std::string_view name) const override;
   void kick(std::string_view reason) override;
   void reconsider() override;
-  bool is_bound_to_shards() const override { return claimed_ && !access_.is_remote(); }
 
   /// As routers know who has published something.
   PublishingActor source() { return this; }
@@ -191,10 +190,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void hear_out(std::int64_t until_ms, int quiet_looks);
   /// The registry knows the connection no more, so there is nothing to finish or to hand over.
   void abandon();
-  /// Then the next leader will take what has failed here, so the connection ends without a refusal.
-  bool has_lost_shards() const {
-    return !access_.is_remote() && (extensions_.has_lost_term || !services_.shard_life.is_here());
-  }
   void drain();
   void withdraw_claim();
   /// The connection is over: sees to the will, and begins to leave.
@@ -202,7 +197,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void go_on_leaving();
   /// The client identifier is kept until the events of this connection's end are stored, for four seconds at most.
   /// Otherwise those of the next connection, which may be on another node, would overtake them.
-  void await_last_events(std::int64_t pause_ms);
+  void await_last_events();
   void settle_will();
   void rebind_to_registry();
   void hand_over();
@@ -220,7 +215,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Some of what the client published has not reached the routers.
   bool is_publishing() const;
   bool waits_for_memory(std::size_t read_bytes);
-  static constexpr std::int64_t kLookForMemoryMs = 50;
   void finish_read();
   std::size_t publishing_bytes() const {
     return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +

@@ -37,8 +37,6 @@ void Session::refuse(ReasonCode reason, std::string_view sentence) {
 }
 
 void Session::send_refusal(ReasonCode reason, std::string_view sentence) {
-  // MQTT.js would never come again.
-  if (reason == ReasonCode::server_unavailable && has_lost_shards()) return;
   // Before MQTT 5 some reasons have no return code; then the connection just closes. As it does when the client, if it
   // has come to say so, has no room for even the shortest CONNACK.
   const bool fits = client_max_packet_bytes_ == 0 || packet_bytes(kConnackBytes + 1) <= client_max_packet_bytes_;
@@ -116,7 +114,6 @@ void Session::handle(const Connect& connect) {
 
 void Session::claim_client() {
   access_.connect(client_id_);
-  access_.choose_way_to_state();
   if (access_.has_name() || access_.needs_login()) said_user_ = std::string();
   if (!access_.tenant().empty()) kept_.join(access_.tenant());
   if (const auto refusal = check_client()) return refuse(refusal->reason, refusal->sentence);
@@ -151,13 +148,11 @@ void Session::claim_with_will(bool is_rewritten) {
 
   phase_ = Phase::claiming;
   claimed_ = true;
-  timer_ = Timer();
   // A claim can wait seconds for its shard's leader. If its client has given up meanwhile, it would take over the
   // connection that the client has made since. So the session watches for the end of the stream.
-  if (access_.is_remote())
-    timer_ = after(kWatchForEndAfterMs, [this] {
-      if (phase_ == Phase::claiming && !closed_early_) stream().resume_reading();
-    });
+  timer_ = after(kWatchForEndAfterMs, [this] {
+    if (phase_ == Phase::claiming && !closed_early_) stream().resume_reading();
+  });
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this)),
@@ -212,7 +207,6 @@ void Session::claimed(const ClientClaimed& reply) {
                         (reply.other_user.empty() ? "" : " of " + name_in(reply.other_user)));
   state_.number = id();
   state_.router = static_cast<std::uint8_t>(loop().index().value);
-  state_.is_remote = access_.is_remote();
   if (reply.lasting) take_up(*reply.lasting);
   if (closed_early_) {
     // Nobody was accepted: the session, if there is one, stays as it was.

@@ -62,11 +62,7 @@ bool Session::enqueue(const Delivery& delivery) {
     return true;
   const auto& settings = services_.settings.mqtt_protocol;
   if (delivery.qos == 0 && !settings.queue_qos0) return false;
-  if (!state_.queue) {
-    DeliveryQueue::Limits limits = queue_limits(settings);
-    if (access_.is_remote()) limits.memory_bytes = limits.max_bytes;  // A node of a cluster has no log to spill to.
-    state_.queue = std::make_shared<DeliveryQueue>(limits, services_.budget);
-  }
+  if (!state_.queue) state_.queue = access_.make_delivery_queue();
   return state_.queue->push(delivery);
 }
 
@@ -101,7 +97,7 @@ void Session::tell_busy(bool busy) {
 void Session::tell_standing() {
   if (!lasting_ && !has_shared_filters(state_.filters)) return;
   const MemberBusy standing{state_.number, lasting_ ? lasting_->busy : busy_};
-  const LoopSet routers = lasting_ ? lasting_->share_loops : state_.routers(services_.loops);
+  const LoopSet routers = lasting_ ? lasting_->share_loops : state_.routers();
   routers.each([&](std::size_t i) { send(access_.router(i), standing); });
 }
 
@@ -269,7 +265,7 @@ bool Session::advance_retained(const std::function<void()>& answered) {
     return false;
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();
-  if (!lasting_ && cursor.as_of == UINT64_MAX) overtaking_ = std::make_unique<OvertakingRetained>();
+  if (!lasting_) overtaking_ = std::make_unique<OvertakingRetained>();
   ask(
       this, access_.retained(),
       FindRetained{cursor.filter, cursor.position, portion(kRetainedAtOnce), cursor.as_of, taker_of(cursor)},

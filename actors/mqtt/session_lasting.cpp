@@ -47,7 +47,7 @@ void Session::consume() {
   request.granted = true;
   request.window_bytes = services_.settings.mqtt_protocol.queue_memory_bytes;
   ask(
-      this, access_.host_of(lasting_->queue), std::move(request),
+      this, access_.queue(), std::move(request),
       [this](const ConsumeStarted& started) {
         if (phase_ != Phase::connected) return;
         if (started.error != QueueErrc::none)
@@ -69,7 +69,7 @@ void Session::consume() {
         if (started.received.empty() || services_.settings.mqtt_protocol.session_durability == Durability::memory)
           return resume({});
         // The connection before may have ended while that was on its way to the disk.
-        ask(this, access_.host_of(lasting_->queue), SyncSettlements{}, resume,
+        ask(this, access_.queue(), SyncSettlements{}, resume,
             [this](caf::error) { end(ReasonCode::unspecified_error, "the queue host is gone"); });
       },
       [this](caf::error) { end(ReasonCode::unspecified_error, "the queue host is gone"); });
@@ -78,7 +78,9 @@ void Session::consume() {
 void Session::deliver(const DeliverMessages& message) {
   if (phase_ != Phase::connected) return;  // they go back with the end of the connection
   lasting_->written_bytes += message.bytes;
-  lasting_->granted -= std::min(lasting_->granted, message.messages);
+  // A new leader of the queue has none of the credit, which is granted again.
+  lasting_->granted -= std::min(lasting_->granted, message.messages + message.revoked);
+  lasting_->credit += static_cast<std::int32_t>(message.revoked);
   for (const MessageRun& run : message.runs) {
     RunWalker walker(run);
     RecordView record;
@@ -211,7 +213,7 @@ void Session::finish_stored(PacketId id, Settlement settlement) {
 
 void Session::tell_queue() {
   if (!lasting_->consuming || phase_ != Phase::connected) return;
-  const SessionQueue host = access_.host_of(lasting_->queue);
+  const SessionQueue host = access_.queue();
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   // What the socket does not take yet holds up what comes next.
   const std::uint64_t bytes = may_send() && !delivery_waits_ ? std::exchange(lasting_->written_bytes, 0) : 0;
@@ -289,13 +291,14 @@ bool Session::puts_off_retained(const RetainedFound& found) {
     if (message->qos != 0) bytes += message->topic.size() + message->payload.size() + message->properties.size();
   if (state_.retained.front().qos == 0 || !services_.budget.holds_back(bytes)) return false;
   asking_retained_ = true;
-  loop().after(kLookForMemoryMs, guard([this] {
-                 asking_retained_ = false;
-                 if (phase_ != Phase::connected) return;
-                 if (!state_.retained.empty() && state_.retained.front().filter.empty()) state_.retained.pop_front();
-                 advance_retained();
-                 put_back_pressure();
-               }));
+  wait_until([this, bytes] { return !services_.budget.holds_back(bytes); },
+             [this] {
+               asking_retained_ = false;
+               if (phase_ != Phase::connected) return;
+               if (!state_.retained.empty() && state_.retained.front().filter.empty()) state_.retained.pop_front();
+               advance_retained();
+               put_back_pressure();
+             });
   return true;
 }
 
@@ -352,7 +355,7 @@ void Session::store_retained(const RetainedFound& found) {
       phase_ == Phase::connected ? put_back_pressure() : go_on_leaving();
     };
     ask(
-        this, access_.retained(), std::move(request),
+        this, access_.retained_queuing(), std::move(request),
         [answered, arrived](const RetainedQueued& reply) {
           answered(reply);
           arrived();
@@ -433,7 +436,7 @@ void Session::leave_lasting() {
   const auto make = [&](std::uint64_t share, Offer offer) {
     ++awaited_;
     ask(
-        this, access_.router_of_share(share), Redispatch{share, state_.number, true, std::move(offer.deliveries)},
+        this, access_.shared_groups(), Redispatch{share, state_.number, true, std::move(offer.deliveries)},
         [this, one_done, offsets = std::move(offer.offsets)](const Redispatched& reply) {
           if (reply.taken)
             for (const Offset offset : offsets) settle(offset, Settlement::acknowledge);
@@ -460,7 +463,7 @@ void Session::leave_lasting() {
 
 void Session::stop_consuming() {
   if (!lasting_->consuming) return release_lasting();
-  const SessionQueue host = access_.host_of(lasting_->queue);
+  const SessionQueue host = access_.queue();
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   ask(
       this, host, StopConsuming{lasting_->queue, id(), 0, true, false},

@@ -152,15 +152,14 @@ void Session::abandon() {
 }
 
 void Session::drain() {
-  if (is_bound_to_shards() && !services_.shard_life.is_here()) {
-    if (!lasting_) forget_subscriptions();  // The registry has ended, and cannot do it.
-    return abandon();
-  }
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
-  const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
-  if (phase_ == Phase::connected && !access_.is_cut_off() && !services_.abandons_sessions && owes) {
+  const auto may_end = [this] {
+    const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
+    return phase_ != Phase::connected || access_.is_cut_off() || services_.abandons_sessions || !owes;
+  };
+  if (!may_end()) {
     draining_ = true;
-    timer_ = after(20, [this] { drain(); });
+    timer_ = when(may_end, [this] { drain(); });
     return put_back_pressure();
   }
   end(ReasonCode::server_shutting_down,
@@ -183,8 +182,7 @@ void Session::closed(CloseReason reason) {
   if (phase_ == Phase::connected) return leave("connection lost");
   if (phase_ == Phase::claiming) {
     closed_early_ = true;
-    if (access_.is_remote()) withdraw_claim();
-    return;
+    return withdraw_claim();
   }
   phase_ = Phase::ended;
   quit();
@@ -234,7 +232,7 @@ void Session::go_on_leaving() {
         access_.announce_departure(order);
       }
       leaving_ = Leaving::announcing;
-      return await_last_events(1);
+      return await_last_events();
     case Leaving::announcing:
       return;
     case Leaving::announced:
@@ -266,14 +264,14 @@ void Session::go_on_leaving() {
   }
 }
 
-void Session::await_last_events(std::int64_t pause_ms) {
-  constexpr std::int64_t longest_pause_ms = 2048;
-  if (!last_events_.expired() && pause_ms <= longest_pause_ms && !services_.abandons_sessions) {
-    timer_ = after(pause_ms, [this, pause_ms] { await_last_events(2 * pause_ms); });
-    return;
-  }
-  leaving_ = Leaving::announced;
-  go_on_leaving();
+void Session::await_last_events() {
+  constexpr std::int64_t kLongestMs = 4000;
+  const auto are_out = [this] { return last_events_.expired() || services_.abandons_sessions; };
+  const auto go_on = [this] {
+    leaving_ = Leaving::announced;
+    go_on_leaving();
+  };
+  are_out() ? go_on() : void(timer_ = when(are_out, go_on, kLongestMs));
 }
 
 void Session::settle_will() {
@@ -294,7 +292,7 @@ void Session::rebind_to_registry() {
     --awaited_;
     go_on_leaving();
   };
-  state_.routers(services_.loops).each([&](std::size_t i) {
+  state_.routers().each([&](std::size_t i) {
     ++awaited_;
     ask(
         this, access_.router(i), Rebind{state_.number, SubscriberActor(access_.registry()), false},

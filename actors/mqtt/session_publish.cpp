@@ -60,7 +60,7 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
   }
   if (publish.qos == QoS::exactly_once) {
     // The origin sends the message of a remote session again when a leader changes.
-    once_ = {lasting_ || access_.is_remote() ? loop().random() | 1 : 0, false};
+    once_ = {loop().random() | 1, false};
     if (lasting_) lasting_->begun.emplace_back(publish.packet_id, once_.name);
     state_.unreleased.insert(publish.packet_id, {once_.name});
   }
@@ -150,8 +150,7 @@ void Session::acknowledge_ready() {
     }
     // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
     if (failed) return;
-    const bool is_cut_short =
-        has_lost_shards() || ((draining_ || is_revoked()) && reason == ReasonCode::unspecified_error);
+    const bool is_cut_short = (draining_ || is_revoked()) && reason == ReasonCode::unspecified_error;
     if (is_failure(reason) && (!v5() || is_cut_short)) {
       // MQTT 3 has no word for it, nor MQTT 5 for "not now": without an acknowledgement the client sends the message
       // again, later.

@@ -78,7 +78,7 @@ bool Session::waits(PacketType type) {
 }
 
 std::size_t Session::router_of(std::string_view filter) const {
-  return state_.router_of(filter, services_.loops);
+  return state_.router_of(filter);
 }
 
 /// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of the next turns
@@ -179,8 +179,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     }
     auto& to_router = requests.add({number, retain_handling}, router_of(filter.view()));
     to_router.filters.emplace_back(filter, options);
-    // A remote session reads the retained store without a mark, once every node knows the subscription.
-    to_router.wants_retained |= retain_handling != RetainHandling::do_not_send && !access_.is_remote();
+    to_router.wants_retained |= retain_handling != RetainHandling::do_not_send;
   };
   const bool all = take_lines<SubscriptionRequest>(
       kept, lines, take, [this, work](const Bytes& rest) { this->subscribe(work, rest, rest.view()); });
@@ -234,11 +233,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
                 (handling == RetainHandling::send_if_new && reply.existed[i]))
               continue;
             if (reply.existed[i]) work->anew.push_back(filter);
-            work->retained.push_back({filter,
-                                      {},
-                                      options.qos,
-                                      options.subscription_identifier,
-                                      access_.is_remote() ? UINT64_MAX : reply.as_of});
+            work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, reply.as_of});
           }
           subscribed(*work);
           put_back_pressure();
@@ -312,10 +307,10 @@ void Session::change_lasting(const StoredSubscriptions& registry, ChangeSubscrip
 void Session::subscribed(Subscribing& work) {
   if (--work.missing != 0 || phase_ != Phase::connected) return;
   forget_retained(work.anew);
-  const bool is_looked_up_first = state_.retained.empty() && !work.retained.empty();
+  const bool is_looked_up_first =
+      state_.retained.empty() && !work.retained.empty() && work.retained.front().as_of == UINT64_MAX;
   for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
-  if (!is_looked_up_first || !access_.is_remote() || subscribing_ != 1 || work.packet_id == PacketId(0))
-    return send_suback(work);
+  if (!is_looked_up_first || subscribing_ != 1 || work.packet_id == PacketId(0)) return send_suback(work);
   // The look-up has no mark. If the SUBACK went first, a publish that follows it could be found too, and come twice.
   const auto waiting = std::make_shared<std::optional<Subscribing>>(std::move(work));
   const auto answer = [this, waiting] {
@@ -344,7 +339,7 @@ void Session::send_suback(Subscribing& work) {
     if (is_granted(work.reasons[i]))
       access_.announce_subscription(work.said[i], static_cast<std::uint8_t>(work.reasons[i]));
   tell_changed("session/subscribed", work);
-  if (work.has_shared && lasting_ && access_.is_remote()) tell_standing();
+  if (work.has_shared && lasting_) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();
   advance_retained();
   if (replays_) send_replayed();

@@ -2,7 +2,7 @@
 #include "actors/node/connection_watch.hpp"
 
 #include "actors/core/connected_client.hpp"
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/node/client_admission.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
@@ -44,7 +44,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
     if (!ends_sessions) return look_later();
     // A session that waits for another node would not end.
-    if (from == 0 && calls::find_own_shard(services_)) amqp::abandon_sessions_unless_served(services_.queue_stand_in);
+    if (from == 0 && calls::find_own_shard(services_)) amqp::abandon_sessions_unless_served(services_.queue_proxy);
     const auto& all = services_.sessions.all();
     std::size_t left = portion(kClosedAtOnce);
     for (auto at = all.lower_bound(from); at != all.end(); ++at) {

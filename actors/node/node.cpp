@@ -24,8 +24,8 @@
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/links/site_session.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/log/calls/partition_server.hpp"
-#include "actors/log/calls/stream.hpp"
 #include "actors/log/delivery/route_server.hpp"
 #include "actors/log/disk_watch.hpp"
 #include "actors/log/health/accepted_damage.hpp"
@@ -86,7 +86,7 @@ Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover 
 }
 
 Node::~Node() {
-  if (routing_) routing_->on_membership(nullptr);
+  if (routing_) routing_->on_membership(nullptr, nullptr);
   const auto has_archive = [](const auto& services) { return services->archive != nullptr; };
   if (const auto found = std::ranges::find_if(services_, has_archive); found != services_.end())
     (*found)->archive->end();
@@ -109,12 +109,12 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->expiry_clock.now();  // it knows a jump only by an earlier look
     services_.back()->duty = start_.duty;
     services_.back()->is_in_cluster = !starts_alone();
-    services_.back()->serves_directly = starts_alone();
     if (!starts_alone()) services_.back()->shard_life.end_epoch();
     services_.back()->shard_life.watch([&own = *services_.back()] { own.cluster_interest.tell_watchers(); });
     services_.back()->member = start_.link;
     services_.back()->expiry_clock.obey(start_.link->clock_limit());
-    services_.back()->cluster_interest.open(routing_);
+    services_.back()->cluster_interest.open(routing_, starts_alone());
+    loop->conditions().set_node(loops_);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->read_catalog = [&own = *services_.back()](std::function<void(bool)> done) {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
@@ -128,13 +128,14 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->follower = follower;
     services_.back()->lasting_sessions = lasting_sessions;
     services_.back()->subscriber_shards = services_.front()->subscriber_shards;
-    mqtt_extensions_.push_back(
-        std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, are_services_ending_));
+    mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts));
     mqtt_extensions_.back()->follow_settings();
     fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
         kafka::FetchSessions::share_of(settings_.kafka_protocol, loop->index().value, loops_.size()),
         [loop] { return loop->random(); }));
   }
+  for (const auto& services : services_)
+    for (const auto& each : services_) services->multiplexers.push_back(each->multiplexer.get());
   health->damage.restore_accepted(
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
   if (auto opened = open_tls(std::move(certificates.of_listeners)); !opened) return opened;
@@ -148,9 +149,11 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   open_admin_ports();
   open_traces();
   spawn_actors();
-  routing_->on_membership([this] {
-    for (const auto& each : services_) each->loop.post([&its = *each] { its.cluster_interest.tell_watchers(); });
-  });
+  routing_->on_membership(
+      [this] {
+        for (const auto& each : services_) each->loop.post([&its = *each] { its.cluster_interest.tell_watchers(); });
+      },
+      [this] { loops_.front()->conditions().wake_node(); });
   if (has_journals()) loops_.front()->post([link = start_.link, routing = routing_] { link->set_routing(routing); });
   start_.contents = {};
   return ok;
@@ -224,8 +227,7 @@ void Node::start_session(Services& services, const std::string& listener, std::u
   if (listener == "http") {
     Caller its = caller("http");
     spawn_http_session(admin_ports_[loop], std::move(its), std::move(stream));
-  } else if (services.serves_directly && services.shard_life.phase() == ShardLife::Phase::loading) {
-    // Until what it publishes finds all who are to have it.
+  } else if (services.is_starting_alone()) {
     const auto waiting =
         std::make_shared<std::pair<std::unique_ptr<Stream>, Admission>>(std::move(stream), std::move(admission));
     services.shard_life.when_not_loading([this, &services, listener, waiting] {
@@ -358,12 +360,12 @@ void Node::spawn_forwarders() {
     if (calls::find_own_shard(*services)) with_shards.push_back(services.get());
   const QueueHost local_queues = spawn_local_queue_host(*services_.front());
   guard_against_failure("the host of exclusive queues", local_queues);
-  const auto stand_ins = static_cast<std::uint32_t>(with_shards.size());
+  const auto proxies = static_cast<std::uint32_t>(with_shards.size());
   for (Services* services : with_shards) {
     const ShardId shard = *calls::find_own_shard(*services);
     services->origin = routing::spawn_origin(*services, shard);
-    services->queue_stand_in = amqp::spawn_queue_stand_in(*services, shard, stand_ins);
-    guard_against_failure("the stand-in for queues", services->queue_stand_in);
+    services->queue_proxy = amqp::spawn_queue_proxy(*services, shard, proxies);
+    guard_against_failure("the proxy for queues", services->queue_proxy);
 
     guard_against_failure("the origin of published messages", services->origin);
     guard_against_failure("the server of published messages", routing::spawn_publish_server(*services));
@@ -373,10 +375,11 @@ void Node::spawn_forwarders() {
     Services& services = *services_[i];
     if (!services.origin) {
       services.origin = with_shards[i % with_shards.size()]->origin;
-      services.queue_stand_in = with_shards[i % with_shards.size()]->queue_stand_in;
+      services.queue_proxy = with_shards[i % with_shards.size()]->queue_proxy;
     }
     services.local_queues = local_queues;
-    services.delay_stand_in = services.queue_stand_in;
+    services.queue_access = services.queue_proxy;
+    services.delay_proxy = services.queue_proxy;
     all.push_back(&services);
     mqtt::spawn_event_publisher(services);
     spawn_connection_watch(services, has_stopped_accepting_);

@@ -103,6 +103,7 @@ void Node::follow_assignments(std::size_t loop) {
   services.is_in_cluster = true;
   const auto before = std::exchange(services.loans, std::make_shared<const cluster::Loans>(std::move(loans)));
   if (!runners_.empty()) runners_[loop].follow_assignments(*before);
+  services.assignments_changed.tell();
 }
 
 void Node::follow_service_host(std::size_t loop) {

@@ -7,7 +7,6 @@
 #include "actors/log/reserved_offsets.hpp"
 #include "actors/log/shard_places.hpp"
 #include "actors/log/spill/partition_pool.hpp"
-#include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
 #include "cluster/rpc/loop_links.hpp"
 #include "cluster/shards/lane.hpp"
@@ -196,7 +195,7 @@ void Node::open_lanes() {
         for (const auto& each : services_)
           each->loop.post([&its = *each] {
             its.has_replicating_neighbour = true;
-            if (its.serves_directly) watch_bound_connections(its);
+            its.cluster_interest.tell_watchers();
           });
       if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
       const bool has_ended = !status.ending.empty();

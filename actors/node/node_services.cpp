@@ -5,8 +5,8 @@
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/groups/dispatcher.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/log/calls/reattachment.hpp"
-#include "actors/log/calls/stream.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/member/tenure_mark.hpp"
 #include "actors/node/node.hpp"
@@ -92,22 +92,21 @@ void Node::spawn_shard_hosts() {
 void Node::spawn_session_hosts() {
   std::vector<RetainedActor> fronts;
   std::vector<mqtt::ClientRegistry> clients;
-  std::vector<mqtt::SessionStandIn> stand_ins;
+  std::vector<mqtt::SessionProxy> proxies;
   for (auto& services : services_) {
     guard_against_failure("the store of retained messages", fronts.emplace_back(spawn_retained_front(*services)));
     services->share_link = mqtt::spawn_share_link(*services);
     guard_against_failure("the link to shared subscriptions", services->share_link);
     guard_against_failure("the registry of MQTT clients", clients.emplace_back(mqtt::spawn_client_registry(*services)));
     guard_against_failure("the server of remote MQTT sessions", mqtt::spawn_session_server(*services));
-    guard_against_failure("the stand-in for MQTT sessions",
-                          stand_ins.emplace_back(mqtt::spawn_session_stand_in(*services)));
+    guard_against_failure("the proxy for MQTT sessions", proxies.emplace_back(mqtt::spawn_session_proxy(*services)));
   }
   for (auto& services : services_) {
     const auto shard = find_retained_shard(*services);
     services->set_routing(services->routers, fronts[shard ? services->loop_of(*shard) : services->loop.index().value]);
     services->retained_fronts = fronts;
     services->clients = clients;
-    services->stand_ins = stand_ins;
+    services->proxies = proxies;
   }
 }
 

@@ -1,11 +1,10 @@
 // Braid, Apache-2.0.
 //
 // How a node of a cluster starts and ends the cluster's services with its tenures of shard 0, without a restart. Its
-// MQTT and AMQP sessions reach them through stand-ins, so they see no more of that than those on other nodes.
+// MQTT and AMQP sessions reach them through proxies, so they see no more of that than those on other nodes.
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/member/first_commands.hpp"
-#include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/stall_guard.hpp"
 #include "cluster/shards/lane.hpp"
@@ -17,21 +16,13 @@ namespace {
 
 constexpr std::int64_t kLookForRestartMs = 100;
 /// It is as long as the drain of a shard (shard_runner.cpp).
-constexpr std::int64_t kAwaitAnswersMs = 400, kLookAtAnswersMs = 2;
-
-void await_answers(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
-  if (services.shard_life.is_drained() || services.loop.now_ms() >= until_ms) return then();
-  services.loop.after(kLookAtAnswersMs, [=, &services] { await_answers(services, until_ms, then); });
-}
+constexpr std::int64_t kAwaitAnswersMs = 400;
 
 /// The lists keep their sizes, because work that is under way may still look a handle up. Its request then fails.
 void forget_shard_services(Services& services) {
   std::ranges::fill(services.share_homes, OfferTaker());
   services.partition_pool = nullptr;
   services.amqp_definitions = nullptr;
-  using enum calls::Kind;
-  for (const calls::Kind kind : {share_requests, definition_requests, definition_reports})
-    services.call_handlers[static_cast<std::size_t>(kind)] = nullptr;
 }
 
 }  // namespace
@@ -44,14 +35,10 @@ void Node::open_shard_runners() {
   routing_->set_state_shards(state_shards);
   for (auto& services : services_) {
     services->state_shards = state_shards;
-    const auto end_all_bound = [this, &own = *services] {
-      if (!own.serves_directly) return;
-      for (const auto& each : services_) each->loop.post([&its = *each] { end_bound_connections(its); });
-    };
     const auto drain = [this, &loop = services->loop](const std::function<void()>& done) {
       drain_services([&loop, done] { loop.post(done); });
     };
-    runners_.emplace_back(*services, ShardRunner::Hooks{end_all_bound, drain, [this] { end_services(); }}).open();
+    runners_.emplace_back(*services, ShardRunner::Hooks{drain, [this] { end_services(); }}).open();
     services->shard_life.set_leadership({.epoch = services->first_epoch, .is_lost_with = &are_services_ending_});
   }
 }
@@ -59,7 +46,9 @@ void Node::open_shard_runners() {
 bool Node::start_services(member::ServiceStart start, const WaitFor& wait_for, const RunAlone& run_alone) {
   Loop& home = *loops_.front();
   while (are_services_ending_)
-    wait_for([&home](auto done) { home.post([&home, done] { home.after(kLookAtAnswersMs, done); }); });
+    wait_for([this, &home](auto done) {
+      home.post([this, &home, done] { home.when([this] { return !are_services_ending_; }, done); });
+    });
   bool is_led = false;
   // The services take each other's handles for granted, so none may run before all are there.
   run_alone([&] {
@@ -72,7 +61,8 @@ bool Node::start_services(member::ServiceStart start, const WaitFor& wait_for, c
     facts.follow(start_.contents.whole);
     for (auto& services : services_) {
       services->service_host = facts.service_host().value();
-      services->shard_life.begin_loading({.epoch = start.tenure.epoch, .is_lost_with = &are_services_ending_});
+      services->shard_life.begin_loading(
+          {.epoch = start.tenure.epoch, .is_initial = false, .is_lost_with = &are_services_ending_});
     }
     spawn_cluster_services(start.former_host);
     start_.contents = {};
@@ -84,7 +74,7 @@ void Node::drain_services(std::function<void()> done) {
   const auto drain = everywhere([](Services& services, const std::function<void()>& finished) {
     if (!services.shard_life.has_loaded()) return finished();
     services.shard_life.begin_draining();
-    await_answers(services, services.loop.now_ms() + kAwaitAnswersMs, finished);
+    services.loop.when([&services] { return services.shard_life.is_drained(); }, finished, kAwaitAnswersMs);
   });
   drain(std::move(done));
 }
@@ -102,7 +92,6 @@ void Node::end_services() {
     const std::size_t loop = services.loop.index().value;
     services.shard_life.end_services();
     forget_shard_services(services);
-    end_bound_connections(services);
     if (extensions_) extensions_->give_up_shards(loop);
     follow_service_host(loop);
     tell_from_outside(services.routers[loop], DropShardSubscriptions{finished});

@@ -4,7 +4,7 @@
 #include "actors/admin/admin_agent.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/extensions/node_extensions.hpp"
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
@@ -19,8 +19,8 @@ namespace {
 
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
-constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10, kFinishOwnWorkMs = 2000;
-constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500, kLastCallMs = 2000;
+constexpr std::int64_t kGiveUpLoansMs = 1500, kFinishOwnWorkMs = 2000;
+constexpr std::int64_t kStandstillMs = 200, kNoticeMs = 500, kLastCallMs = 2000;
 /// A session may wait for a shard whose other replicas have stopped. It has promised nothing that depends on that.
 constexpr std::int64_t kStandstillOfFollowerMs = 3000;
 
@@ -32,17 +32,23 @@ struct SessionsEnding {
   std::atomic<bool> hurries = false;  ///< Shards have no leader until it has restarted, or it can commit nothing.
 };
 
-void await_standstill(Services& services, std::size_t sessions_before, const std::shared_ptr<SessionsEnding>& ending,
+void await_standstill(Services& services, const std::shared_ptr<SessionsEnding>& ending,
                       const std::function<void()>& then) {
-  const std::size_t sessions = services.sessions.all().size();
-  const std::int64_t now_ms = services.loop.now_ms();
-  // Without a lease the sessions answer nothing, whatever is committed.
-  const bool commits = services.lane && services.lane->leads_any() && services.lane->tail_bytes > 0 &&
-                       services.cluster_interest.leased_snapshot();
-  if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
-  const std::int64_t longest_ms = ending->hurries ? kStandstillMs : kStandstillOfFollowerMs;
-  if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= longest_ms) return then();
-  services.loop.after(kLookAtSessionsMs, [=, &services] { await_standstill(services, sessions, ending, then); });
+  const auto left_ms = [&services, ending] {
+    return ending->moved_at_ms + (ending->hurries ? kStandstillMs : kStandstillOfFollowerMs) - services.loop.now_ms();
+  };
+  const auto is_over = [&services, ending, left_ms, before = services.sessions.all().size()]() mutable {
+    // Without a lease the sessions answer nothing, whatever is committed.
+    const bool commits = services.lane && services.lane->leads_any() && services.lane->tail_bytes > 0 &&
+                         services.cluster_interest.leased_snapshot();
+    const std::size_t sessions = services.sessions.all().size();
+    if (sessions < std::exchange(before, sessions) || commits) ending->moved_at_ms = services.loop.now_ms();
+    return ending->loops_with_sessions == 0 || left_ms() <= 0;
+  };
+  const auto go_on = [=, &services, check = is_over]() mutable {
+    check() ? then() : await_standstill(services, ending, then);
+  };
+  services.loop.when(is_over, go_on, left_ms());
 }
 
 /// A request of the admin port may take a minute, or wait for the very node that comes behind this one. Its session
@@ -62,55 +68,58 @@ bool can_others_lead(const cluster::MemberStatus& status) {
 
 /// Its member has told the balancer (MemberRequests::hurry), or has stopped, since the catalog has no leader. Who is
 /// left behind takes them without being handed them.
-void await_return_of_loans(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
+bool awaits_hand_over(Services& services) {
   const auto status = services.member->status();
   const bool is_heard = status && status->replica.phase == cluster::Phase::member && status->reaches_majority() &&
                         status->follows_majority() && can_others_lead(*status);
-  const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any();
-  if (!is_heard || !serves_any || services.loop.now_ms() >= until_ms) return then();
-  services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
+  return is_heard && services.lane && !services.lane->has_ending() && services.lane->leads_any();
 }
 
 /// The member of a node that stops closes its links as soon as the catalog has no leader. Nothing can be committed from
 /// then on, which the replicas would take seconds to notice.
 void stop_replicas_without_links(Services& services, std::atomic<bool>& cannot_commit) {
   if (!services.lane || !services.lane->leads_any()) return;
-  const auto status = services.member->status();
-  if (status && status->replica.phase == cluster::Phase::stopped && status->default_set &&
-      status->default_set->copies.size() > 1) {
+  const auto has_no_links = [&services] {
+    const auto status = services.member->status();
+    return status && status->replica.phase == cluster::Phase::stopped && status->default_set &&
+           status->default_set->copies.size() > 1;
+  };
+  services.loop.when(has_no_links, [&] {
+    if (!services.lane->leads_any()) return;
     cannot_commit = true;
-    return services.lane->stop();
-  }
-  services.loop.after(kLookAtSessionsMs, [&] { stop_replicas_without_links(services, cannot_commit); });
+    services.lane->stop();
+  });
 }
 
 /// Members of groups can only be told that their coordinator goes when they ask something (kafka::Access), as those do
 /// that are reading, or whose partition has just moved. The node serves meanwhile, unless it can commit nothing.
-void await_group_members(Services& services, const std::atomic<bool>& cannot_commit, std::int64_t until_ms,
+void await_group_members(Services& services, const std::atomic<bool>& cannot_commit,
                          const std::function<void()>& then) {
-  if (cannot_commit || services.metrics.kafka_connections == 0 || services.loop.now_ms() >= until_ms) return then();
-  services.loop.after(kLookAtSessionsMs,
-                      [=, &services, &cannot_commit] { await_group_members(services, cannot_commit, until_ms, then); });
+  services.loop.when([&] { return cannot_commit || services.metrics.kafka_connections == 0; }, then, kNoticeMs);
 }
 
 /// A session that is ending makes one request after the other, so this goes on until the node has stopped.
 void abandon_unserved_connections(Services& services) {
-  if (services.stand_ins.empty() || !calls::find_own_shard(services)) return;
-  amqp::abandon_sessions_unless_served(services.queue_stand_in);
-  mqtt::abandon_connections_unless_served(services.stand_ins[services.loop.index().value]);
-  services.loop.after(kLookAtSessionsMs, [&services] { abandon_unserved_connections(services); });
+  if (services.proxies.empty() || !calls::find_own_shard(services)) return;
+  amqp::abandon_sessions_unless_served(services.queue_proxy);
+  mqtt::abandon_connections_unless_served(services.proxies[services.loop.index().value]);
+  const auto has_more = [&services] {
+    return amqp::has_unserved_requests(services.queue_proxy) ||
+           mqtt::has_unserved_connections(services.proxies[services.loop.index().value]);
+  };
+  services.loop.when(has_more, [&services] { abandon_unserved_connections(services); });
 }
 
 /// The shards' leaders would publish the will of a client whose DISCONNECT it has not heard of, and deliver again what
 /// an AMQP client has acknowledged.
-void await_settled_connections(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
-  const bool has_own = !services.stand_ins.empty() && calls::find_own_shard(services);
-  if (!has_own ||
-      (mqtt::has_settled_all(services.stand_ins[services.loop.index().value]) &&
-       amqp::has_settled_all(services.queue_stand_in)) ||
-      services.loop.now_ms() >= until_ms)
-    return then();
-  services.loop.after(kLookAtLoansMs, [=, &services] { await_settled_connections(services, until_ms, then); });
+void await_settled_connections(Services& services, std::int64_t limit_ms, const std::function<void()>& then) {
+  const bool has_own = !services.proxies.empty() && calls::find_own_shard(services);
+  if (!has_own) return then();
+  const auto is_settled = [&services] {
+    const bool are_queues_settled = amqp::await_settlements(services.queue_proxy);
+    return mqtt::await_settlements(services.proxies[services.loop.index().value]) && are_queues_settled;
+  };
+  services.loop.when(is_settled, then, limit_ms);
 }
 
 }  // namespace
@@ -136,12 +145,13 @@ void Node::stop(std::function<void(bool)> done) {
   terminator_->add("hand over partition leadership", 2 * kGiveUpLoansMs,
                    everywhere([this](Services& services, std::function<void()> finished) {
                      stop_replicas_without_links(services, cannot_commit_);
-                     await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
+                     services.loop.when([&services] { return !awaits_hand_over(services); }, std::move(finished),
+                                        kGiveUpLoansMs);
                    }));
   if (services_.front()->is_replicated())
     terminator_->add("notify groups", kDrainSessionsMs,
                      everywhere([this](Services& services, std::function<void()> finished) {
-                       await_group_members(services, cannot_commit_, services.loop.now_ms() + kNoticeMs, finished);
+                       await_group_members(services, cannot_commit_, finished);
                      }));
   terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
                      for (auto& listener : listeners_[services.loop.index().value])
@@ -162,20 +172,19 @@ void Node::stop(std::function<void(bool)> done) {
                      if (!services.is_replicated()) return services.sessions.drain(std::move(finished));
                      if (cannot_commit_ || (services.lane && services.lane->leads_any())) ending->hurries = true;
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
-                     await_standstill(services, SIZE_MAX, ending, [&services, finished] {
+                     ending->moved_at_ms = services.loop.now_ms();
+                     await_standstill(services, ending, [&services, finished] {
                        make_last_call(services);
                        finished();
                      });
                    }));
-  terminator_->add("settle connections", kDrainSessionsMs,
-                   everywhere([this](Services& services, std::function<void()> finished) {
-                     constexpr std::int64_t settle_ms = 1000;
-                     if (cannot_commit_ || services.cluster_interest.is_cut_off()) return finished();
-                     // The last releases may still be in the stand-in's mailbox.
-                     services.loop.after(0, [&services, finished] {
-                       await_settled_connections(services, services.loop.now_ms() + settle_ms, finished);
-                     });
-                   }));
+  terminator_->add(
+      "settle connections", kDrainSessionsMs, everywhere([this](Services& services, std::function<void()> finished) {
+        constexpr std::int64_t settle_ms = 1000;
+        if (cannot_commit_ || services.cluster_interest.is_cut_off()) return finished();
+        // The last releases may still be in the proxy's mailbox.
+        services.loop.after(0, [&services, finished] { await_settled_connections(services, settle_ms, finished); });
+      }));
   const bool is_alone = has_journals() && !services_.front()->is_replicated();
   if (is_alone) {
     terminator_->add(

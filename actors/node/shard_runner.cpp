@@ -11,7 +11,6 @@ namespace {
 
 /// Together they are shorter than the next leader waits before it calls an election (replica_tenure.cpp).
 constexpr std::int64_t kEndOwnWorkMs = 200, kAnswerRequestsMs = 200;
-constexpr std::int64_t kLookAtDrainMs = 1;
 
 }  // namespace
 
@@ -63,23 +62,24 @@ void ShardRunner::drain(ShardId shard) {
   const auto finish = [this, epoch, unfinished] {
     if (--*unfinished == 0 && !epoch->has_ended() && held_.erase(epoch->shard) != 0) tell_lane();
   };
-  hooks_.state_shard_leaves();
   if (shard == cluster::kServiceShard) hooks_.drain_services(finish);
   life.begin_draining();
-  await_drain({epoch}, services_.loop.now_ms() + kEndOwnWorkMs, [this, &life, epoch, finish] {
+  await_drain({epoch}, kEndOwnWorkMs, [this, &life, epoch, finish] {
     if (epoch->has_ended()) return;
     life.refuse_requests();
-    await_drain({epoch}, services_.loop.now_ms() + kAnswerRequestsMs, finish);
+    await_drain({epoch}, kAnswerRequestsMs, finish);
   });
 }
 
-void ShardRunner::await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t until_ms,
+void ShardRunner::await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t limit_ms,
                               const std::function<void()>& then) {
-  std::vector<ShardEpochRef> busy;
-  for (const ShardEpochRef& epoch : epochs)
-    if (!epoch->is_over() && !services_.shard_lives.of(epoch->shard).is_drained()) busy.push_back(epoch);
-  if (busy.empty() || services_.loop.now_ms() >= until_ms) return then();
-  services_.loop.after(kLookAtDrainMs, [=, this] { await_drain(busy, until_ms, then); });
+  const auto are_drained = [this, epochs] {
+    bool are_all = true;
+    for (const ShardEpochRef& epoch : epochs)
+      are_all &= epoch->is_over() || services_.shard_lives.of(epoch->shard).is_drained();
+    return are_all;
+  };
+  services_.loop.when(are_drained, then, limit_ms);
 }
 
 bool ShardRunner::join_drain(ShardId shard) {
@@ -94,7 +94,7 @@ void ShardRunner::drain_all(std::int64_t most_ms, const std::function<void()>& d
   std::vector<ShardEpochRef> epochs;
   for (const ShardId shard : services_.shard_lives.shards())
     if (join_drain(shard)) epochs.push_back(services_.shard_lives.of(shard).leadership());
-  await_drain(epochs, services_.loop.now_ms() + most_ms, done);
+  await_drain(epochs, most_ms, done);
 }
 
 void ShardRunner::begin_draining(std::int64_t most_ms, const std::function<void()>& done) {
@@ -129,7 +129,6 @@ void ShardRunner::begin_if_served(ShardId shard) {
 
 void ShardRunner::end(ShardId shard) {
   ShardLife& life = services_.shard_lives.of(shard);
-  if (shard.value < services_.state_shards && !life.is_draining()) hooks_.state_shard_leaves();
   life.end_epoch();
   life.end_services();
   former_leaders_.erase(shard);

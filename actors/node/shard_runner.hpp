@@ -18,7 +18,6 @@ class ShardRunner {
  public:
   /// What concerns all loops of the node.
   struct Hooks {
-    std::function<void()> state_shard_leaves;
     /// Shard 0 is about to move. It calls its argument on this loop when the cluster's services have drained.
     std::function<void(std::function<void()>)> drain_services;
     std::function<void()> service_shard_ended;  ///< It may be called from an actor.
@@ -50,7 +49,7 @@ class ShardRunner {
   bool join_drain(ShardId shard);
   void drain_all(std::int64_t most_ms, const std::function<void()>& done);
   /// Calls `then` when none of these epochs has work left.
-  void await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t until_ms, const std::function<void()>& then);
+  void await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t limit_ms, const std::function<void()>& then);
   void tell_lane();
   void follow_incarnation();
 

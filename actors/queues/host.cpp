@@ -54,7 +54,9 @@ void QueueHostActor::on_exit() {
 
 QueueHostActor::behavior_type QueueHostActor::make_behavior() {
   // What a session settled before its end may still be waiting.
-  set_down_handler([this](const caf::down_msg& down) { gate_.when_open(this, down, &QueueHostActor::ended); });
+  set_down_handler([this](const caf::down_msg& down) {
+    gate_.when_open(this, EndProxiedSession{down.source.id()}, &QueueHostActor::ended);
+  });
   if (local_) {
     local_->remove_files();
     gate_.open(this);
@@ -63,6 +65,9 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
     for (const ShardId id : services_.shard_lives.shards())
       if (services_.shard_lives.of(id).phase() == ShardLife::Phase::loading) attach(id);
     services_.shard_lives.watch(guard([this](ShardId id) { follow(id); }));
+    services_.cluster_interest.watch(guard([this, was_replicated = is_replicated()]() mutable {
+      if (is_replicated() && !std::exchange(was_replicated, true)) store_transient_queues();
+    }));
     for (auto& [id, shard] : shards_) load(shard);
     stop_reading_if_done();
   }
@@ -110,6 +115,7 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
       [this](const ResumeDeliveries& request) {
         return gate_.when_open(this, request, &QueueHostActor::resume_deliveries);
       },
+      [this](const EndProxiedSession& message) { gate_.when_open(this, message, &QueueHostActor::ended); },
       [this](const WatchQueues& request) { watch(request); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
   };
@@ -220,9 +226,11 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
   Shard& shard = *found;
   const QueueId id = make_id(shard);
   Row& row = add_row(id, shard, {request.name, request.owner, request.settings, request.definition.compact()});
+  // The node may have become part of a cluster since the request was made.
+  if (is_replicated()) row.queue.settings.durable = true;
   if (request.exclusive_to) {
     row.exclusive_to = request.exclusive_to.id();
-    session(request.exclusive_to).exclusive.insert(id);
+    session(request.exclusive_to, row.exclusive_to).exclusive.insert(id);
   }
   report_queue_event(services_, ext::ActorEvent::Kind::queue_created, row.queue.name);
   if (!row.is_stored()) return promise.deliver(declared(row, true));
@@ -461,11 +469,11 @@ void QueueHostActor::delete_if_unused(const ExpiryDue& due) {
 
 // -- sessions ---------------------------------------------------------------------------------------------------------
 
-QueueHostActor::Session& QueueHostActor::session(const QueueConsumer& handle) {
-  Session& session = sessions_[handle.id()];
+QueueHostActor::Session& QueueHostActor::session(const QueueConsumer& handle, std::uint64_t number) {
+  Session& session = sessions_[number];
   if (!session.handle) {
     session.handle = handle;
-    monitor(handle);
+    if (number == handle.id()) monitor(handle);
   }
   return session;
 }
@@ -475,10 +483,9 @@ void QueueHostActor::forget(QueueId queue, const ConsumerKey& key) {
     session->second.consumers.erase({queue, key.consumer});
 }
 
-void QueueHostActor::ended(const caf::down_msg& down) {
-  if (auto session = sessions_.extract(down.source.id()))
-    clean_up({session.key(), std::make_shared<Session>(std::move(session.mapped())),
-              down.reason == caf::exit_reason::unreachable});
+void QueueHostActor::ended(const EndProxiedSession& end) {
+  if (auto session = sessions_.extract(end.session))
+    clean_up({session.key(), std::make_shared<Session>(std::move(session.mapped())), end.is_lost});
 }
 
 void QueueHostActor::clean_up(const EndedSession& ended) {

@@ -223,6 +223,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   // host_shards.cpp
   /// Attaches, drains or detaches the shard, as its life cycle says.
   void follow(ShardId id);
+  /// A cluster stores every queue, so that it outlives a change of the leader. A single node stores only durable ones.
+  void store_transient_queues();
   /// Returns null if the shard has no queues. Otherwise its state is to be loaded next.
   Shard* attach(ShardId id);
   void begin_serving(Shard& shard);
@@ -262,10 +264,16 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::int64_t at_ms;  ///< it is judged as of then: later uses may still wait at the gate
   };
   void delete_if_unused(const ExpiryDue& due);
-  Session& session(const QueueConsumer& handle);
+  template <class Request>
+  static std::uint64_t session_of(const Request& it) {
+    return it.proxied_as != 0 ? it.proxied_as : it.session.id();
+  }
+  Session& session(const QueueConsumer& handle, std::uint64_t number);
+  /// A session's queue has one consumer. The former one may be of a lost node, whose end has not come here yet.
+  void cancel_other_consumers(Row& row, const ConsumerKey& key);
   /// The queue has nothing to do with this consumer any more.
   void forget(QueueId queue, const ConsumerKey& key);
-  void ended(const caf::down_msg& down);
+  void ended(const EndProxiedSession& end);
   void clean_up(const EndedSession& ended);
   /// Looks after the queues that are in use, from this one on, some each turn.
   void tick(QueueId from);

@@ -15,7 +15,7 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kReadAgainMs = 1000, kLookAtReservationMs = 5;
+constexpr std::int64_t kReadAgainMs = 1000;
 constexpr std::size_t kPumpsPerTurn = 512, kCancelledPerTurn = 512;
 /// Past so many on their way each queue has one: each holds messages in memory.
 constexpr std::size_t kManyDeadOutputs = 1024;
@@ -46,7 +46,8 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   Row* row = is_session_queue(request.queue) ? session_row(request.queue) : find(request.queue);
   if (!row || !request.session) return promise.deliver({QueueErrc::unknown_queue, false});
   Active& active = activate(*row);
-  const ConsumerKey key{request.session.id(), request.consumer};
+  const ConsumerKey key{session_of(request), request.consumer};
+  if (is_session_queue(row->id)) cancel_other_consumers(*row, key);
   if (active.consumers.empty()) active.filter.reset();
   if (request.filter && active.filter && request.filter != active.filter)
     return promise.deliver({QueueErrc::in_use, false});
@@ -59,7 +60,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
                                                   .window_bytes = request.window_bytes,
                                                   .selects = request.selects});
   if (refusal != Queue::Refusal::none) return promise.deliver({to_queue_error(refusal), false});
-  session(request.session).consumers.insert({row->id, request.consumer});
+  session(request.session, key.session).consumers.insert({row->id, request.consumer});
   active.consumers.insert(key);
   if (request.was_active) active.queue.activate_again(key);
   if (request.filter) active.filter = request.filter;
@@ -79,6 +80,18 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   ConsumeStarted started{QueueErrc::none, active.queue.is_active(key)};
   if (is_session_queue(row->id)) started.received = active.queue.received(0);
   promise.deliver(std::move(started));
+}
+
+void QueueHostActor::cancel_other_consumers(Row& row, const ConsumerKey& key) {
+  std::erase_if(row.active->consumers, [&](const ConsumerKey& other) {
+    if (other == key) return false;
+    row.active->queue.stop(other, true, false);
+    forget(row.id, other);
+    mark_dirty(row);
+    if (const auto session = sessions_.find(other.session); session != sessions_.end())
+      send(session->second.handle, ConsumerCancelled{row.id, other.consumer, other.session});
+    return true;
+  });
 }
 
 void QueueHostActor::stop_consuming(const StopConsuming& request, Promise<ConsumeStopped> promise) {
@@ -176,7 +189,7 @@ void QueueHostActor::cancel_consumers(QueueId queue, const std::shared_ptr<std::
       return loop().post(guard([this, queue, consumers] { cancel_consumers(queue, consumers); }));
     const ConsumerKey key = consumers->extract(consumers->begin()).value();
     if (const auto session = sessions_.find(key.session); session != sessions_.end())
-      send(session->second.handle, ConsumerCancelled{queue, key.consumer});
+      send(session->second.handle, ConsumerCancelled{queue, key.consumer, key.session});
   }
 }
 
@@ -188,7 +201,8 @@ void QueueHostActor::grant(const GrantCredit& grant) {
   if (const std::uint32_t revoked = grant.revokes > 0 ? queue.revoke(key, grant.revokes) : 0)
     if (const auto session = sessions_.find(grant.session); session != sessions_.end())
       send(session->second.handle,
-           DeliverMessages{.queue = row->id, .consumer = grant.consumer, .runs = {}, .revoked = revoked});
+           DeliverMessages{
+               .queue = row->id, .consumer = grant.consumer, .runs = {}, .revoked = revoked, .session = grant.session});
   queue.grant(key, grant.messages, grant.bytes);
   if (grant.drain) queue.drain(key);
   schedule_pump(*row);
@@ -207,12 +221,14 @@ void QueueHostActor::get(const GetMessage& request, Promise<MessageGot> promise)
     return promise.deliver(std::move(refused));
   }
   Active& active = activate(*row);
+  const ConsumerKey key{session_of(request), request.consumer};
+  if (is_session_queue(row->id)) cancel_other_consumers(*row, key);
   const std::uint64_t token = next_get_++;
-  refused.error = to_queue_error(active.queue.get({request.session.id(), request.consumer}, request.no_ack, token));
+  refused.error = to_queue_error(active.queue.get(key, request.no_ack, token));
   if (refused.error != QueueErrc::none) return promise.deliver(std::move(refused));
-  session(request.session).consumers.insert({row->id, request.consumer});
+  session(request.session, key.session).consumers.insert({row->id, request.consumer});
   active.gets.insert(token);
-  gets_.emplace(token, Get{{request.session.id(), request.consumer}, std::move(promise)});
+  gets_.emplace(token, Get{key, std::move(promise)});
   used(*row);
   schedule_pump(*row);
 }
@@ -317,7 +333,7 @@ void QueueHostActor::pump(Row& row) {
   };
   if (!active.reservation.expired()) {
     active.wake_at.reset();
-    active.wake = after(kLookAtReservationMs, wake);
+    active.wake = when([reservation = active.reservation] { return reservation.expired(); }, wake);
     return;
   }
   const Timestamp now = services_.expiry_clock.now();
@@ -334,7 +350,7 @@ void QueueHostActor::pump(Row& row) {
     for (const MessageRun& run : delivery.runs) count_delivered(row, run);
     send(session->second.handle,
          DeliverMessages{row.id, delivery.to.consumer, std::move(delivery.runs), delivery.messages, delivery.bytes,
-                         delivery.unused, delivery.wants, delivery.returned});
+                         delivery.unused, delivery.wants, delivery.returned, 0, delivery.to.session});
   }
   for (auto& got : out.got) {
     active.gets.erase(got.token);

@@ -9,7 +9,7 @@ namespace braid {
 namespace {
 
 /// A letter's way may lead through what has stopped already, and settlements must not be lost over that.
-constexpr std::int64_t kLastDeadLettersMs = 2000, kLookAtDeadLettersMs = 2;
+constexpr std::int64_t kLastDeadLettersMs = 2000;
 
 class QueueDrainer final : public Pinned<caf::event_based_actor> {
  public:
@@ -30,20 +30,15 @@ class QueueDrainer final : public Pinned<caf::event_based_actor> {
   std::function<void()> drained_;
 };
 
-void sync_behind_dead_letters(QueueServices& services, std::int64_t until_ms, const std::function<void()>& drained) {
-  const QueueHost& host = services.queues.at(services.loop.index().value);
-  auto* const actor = static_cast<QueueHostActor*>(caf::actor_cast<caf::abstract_actor*>(host));
-  if (actor->stop_routing() && services.loop.now_ms() < until_ms)
-    services.loop.after(kLookAtDeadLettersMs,
-                        [=, &services] { sync_behind_dead_letters(services, until_ms, drained); });
-  else
-    spawn_on<QueueDrainer>(services.loop, host, drained);
-}
-
 }  // namespace
 
 void drain_queues(QueueServices& services, std::function<void()> drained) {
-  sync_behind_dead_letters(services, services.loop.now_ms() + kLastDeadLettersMs, drained);
+  const QueueHost& host = services.queues.at(services.loop.index().value);
+  auto* const actor = static_cast<QueueHostActor*>(caf::actor_cast<caf::abstract_actor*>(host));
+  services.loop.when(
+      [actor] { return !actor->stop_routing(); },
+      [&services, host, drained = std::move(drained)] { spawn_on<QueueDrainer>(services.loop, host, drained); },
+      kLastDeadLettersMs);
 }
 
 }  // namespace braid

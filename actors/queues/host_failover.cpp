@@ -16,12 +16,14 @@ void QueueHostActor::restore_deliveries(const RestoreDeliveries& request, Promis
       Settle::Range& range = ranges.back();
       const auto count = static_cast<std::uint32_t>(std::min<std::size_t>(range.count, gate_.steps_left()));
       gate_.spend(1 + count);
-      Row* const row = range.first.value < INT64_MAX - UINT32_MAX ? find(range.queue) : nullptr;
+      Row* const row = range.first.value >= INT64_MAX - UINT32_MAX ? nullptr
+                       : is_session_queue(range.queue)             ? session_row(range.queue)
+                                                                   : find(range.queue);
       if (row && rest->session) {
-        activate(*row).queue.hold_again({rest->session.id(), range.consumer}, range.priority, range.first, count);
-        session(rest->session).consumers.insert({row->id, range.consumer});
+        activate(*row).queue.hold_again({session_of(*rest), range.consumer}, range.priority, range.first, count);
+        session(rest->session, session_of(*rest)).consumers.insert({row->id, range.consumer});
       } else if (row) {
-        activate(*row).queue.settle_again(range.priority, range.first, count, range.settlement == Settlement::reject);
+        activate(*row).queue.settle_again(range.priority, range.first, count, range.settlement);
       }
       if (row) {
         range.first.value += count;

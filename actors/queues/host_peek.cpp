@@ -62,7 +62,7 @@ void QueueHostActor::claim(const ClaimMessages& claim) {
   Row* row = find(claim.queue);
   const auto session = sessions_.find(claim.session);
   if (!row || !row->active || session == sessions_.end()) return;
-  DeliverMessages delivery{row->id, claim.consumer, {}};
+  DeliverMessages delivery{.queue = row->id, .consumer = claim.consumer, .runs = {}, .session = claim.session};
   for (MessageRun one : claim.runs) {
     if (!row->active->queue.claim({claim.session, claim.consumer}, one)) {
       ++delivery.unused;

@@ -102,7 +102,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
     // In a cluster, publishers wait only for the disks of replicated queues.
-    if (local_ && durability != Durability::memory && !services_.serves_directly && services_.disk_space->low()) {
+    if (local_ && durability != Durability::memory && services_.is_in_cluster && services_.disk_space->low()) {
       job->reply.error = QueueErrc::storage_failed;
       continue;
     }

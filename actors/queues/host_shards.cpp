@@ -99,10 +99,22 @@ void QueueHostActor::tell_watcher(const Row& row) {
 
 void QueueHostActor::begin_draining(Shard& shard) {
   if (std::exchange(shard.is_draining, true)) return;
-  for (const QueueId id : std::vector(shard.rows.begin(), shard.rows.end())) {
-    // A queue from the time when the node was alone may be in memory only, which no other replica has.
+  for (const QueueId id : shard.rows) write_true_position(*find(id));
+}
+
+void QueueHostActor::store_transient_queues() {
+  std::vector<QueueId> transient;
+  rows_.each([&](QueueId id, const Row& row) {
+    if (!row.is_stored() && row.exclusive_to == 0) transient.push_back(id);
+  });
+  for (const QueueId id : transient) {
     Row& row = *find(id);
-    row.is_stored() ? write_true_position(row) : erase(row, [](Errc) {});
+    row.queue.settings.durable = true;
+    Queue& queue = activate(row).queue;
+    queue.change(row.queue.settings);
+    queue.touch_positions();
+    put_definition(row, [](Errc) {});
+    mark_dirty(row);
   }
 }
 

@@ -70,11 +70,19 @@ struct DeliverMessages {
   bool returned = false;  ///< some of that lies before what it has seen
   /// The answer to GrantCredit::revokes. Unlike `unused` it says nothing of what the queue has.
   std::uint32_t revoked = 0;
+  std::uint64_t session = 0;  ///< Its actor's id, or its `proxied_as`.
 };
 /// The consumer is no more: its queue was deleted. Nothing it holds needs to be settled.
 struct ConsumerCancelled {
   QueueId queue;
   std::uint64_t consumer = 0;
+  std::uint64_t session = 0;  ///< As in DeliverMessages.
+};
+/// One actor may consume for many sessions, each with a number (`proxied_as`) that no actor has as its id. This ends
+/// one of them, as the end of its actor ends any other session.
+struct EndProxiedSession {
+  std::uint64_t session = 0;
+  bool is_lost = false;  ///< Its node has failed, so its client may come back.
 };
 /// What a session that consumes takes; part of its own interface.
 using QueueConsumer = Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>>;
@@ -270,6 +278,7 @@ struct StartConsuming {
   bool was_active = false;  ///< It was the single active consumer under the former leader.
   /// Of a consumer on the host's loop that moves the messages elsewhere. While it returns false, publishes are refused.
   std::function<bool()> has_destination = {};
+  std::uint64_t proxied_as = 0;  ///< See EndProxiedSession.
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;
@@ -314,6 +323,7 @@ struct GetMessage {
   QueueConsumer session;
   std::uint64_t consumer = 0;
   bool no_ack = false;
+  std::uint64_t proxied_as = 0;  ///< See EndProxiedSession.
 };
 struct MessageGot {
   QueueErrc error = QueueErrc::none;
@@ -347,6 +357,7 @@ struct SettlementsSynced {
 struct RestoreDeliveries {
   QueueConsumer session;  ///< Its consumers hold the messages. If it is null, the ranges say how they were settled.
   std::vector<Settle::Range> ranges;
+  std::uint64_t proxied_as = 0;  ///< See EndProxiedSession.
 };
 struct DeliveriesRestored {};
 /// All nodes have restored their consumers in this epoch of a shard.
@@ -440,17 +451,16 @@ struct WatchQueues {
   std::function<bool(std::string_view name, const Bytes& definition)> wants;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost =
-    Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
-              Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
-              Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-              Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-              Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-              Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>,
-              Takes<NoteStored>, Takes<DeleteQueuesNamed>, Answers<RestoreDeliveries, DeliveriesRestored>,
-              Answers<FindBatches, BatchesFound>, Answers<ResumeDeliveries, DeliveriesResumed>, Takes<WatchQueues>>;
+using QueueHost = Interface<
+    Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>, Answers<DeleteQueue, QueueEmptied>,
+    Answers<PurgeQueue, QueueEmptied>, Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+    Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+    Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+    Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+    Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+    Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<NoteStored>,
+    Takes<DeleteQueuesNamed>, Answers<RestoreDeliveries, DeliveriesRestored>, Answers<FindBatches, BatchesFound>,
+    Answers<ResumeDeliveries, DeliveriesResumed>, Takes<WatchQueues>, Takes<EndProxiedSession>>;
 /// The part of that which reaches a queue on any node.
 using QueueAccess = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
                               Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
@@ -464,6 +474,7 @@ using QueueAccess = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<Chan
 
 BRAID_MESSAGE(braid::DeliverMessages)
 BRAID_MESSAGE(braid::ConsumerCancelled)
+BRAID_MESSAGE(braid::EndProxiedSession)
 BRAID_MESSAGE(braid::DeclareQueue)
 BRAID_MESSAGE(braid::QueueDeclared)
 BRAID_MESSAGE(braid::ChangeQueue)

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The fields of the queues' messages that travel for both MQTT and AMQP. Actor handles stay behind.
+// The fields of the queues' messages that travel between nodes. Actor handles stay behind.
 #pragma once
 
 #include "actors/queues/delay_fields.hpp"

@@ -14,9 +14,9 @@ struct QueueServices : LogServices {
 
   std::vector<QueueHost> queues;  ///< by loop
   DelayActor delays;              ///< This loop's. It reaches only the queues that this node leads.
-  DelayActor delay_stand_in;
-
-  const DelayActor& reach_delays() const { return is_replicated() ? delay_stand_in : delays; }
+  /// These two are the proxy through which sessions reach queues on any node (actors/vhosts/remote/).
+  QueueAccess queue_access;
+  DelayActor delay_proxy;
 };
 
 }  // namespace braid

@@ -89,8 +89,8 @@ struct RestoreSubscriptions {
 struct Subscribed {
   std::vector<bool> existed;  ///< per filter: replaced a subscription
   /// For FindRetained, when retained messages are wanted: what was kept up to this mark did not come live, and what is
-  /// kept later does.
-  std::uint64_t as_of = 0;
+  /// kept later does. There is no mark where messages are routed on other nodes too.
+  std::uint64_t as_of = UINT64_MAX;
   std::vector<std::size_t> refused = {};  ///< places of exclusive filters that another session has, ascending
 };
 struct Unsubscribe {

@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Deliveries that somebody waits for, and lets go of only with the answer. Two kinds of subscriber get them in place of
-// Deliver: the queues that are bound to amq.topic, which store them; and members of shared subscriptions. On a single
-// node that is only a member without a stored session, when a stored one gives messages on.
+// Deliver: the queues that are bound to amq.topic, which store them; and members of shared subscriptions.
 #pragma once
 
 #include "actors/routing/interface.hpp"

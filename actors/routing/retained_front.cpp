@@ -65,9 +65,7 @@ class RetainedFront final : public Pinned<RetainedActor::base> {
 
   caf::result<RetainedFound> find(FindRetained request) {
     const auto shard = find_retained_shard(services_);
-    // Only a session that has connected while the node was alone has a taker, and it ends when a shard moves.
-    if (!shard || !services_.is_replicated() || request.taker.session != 0)
-      return pass_on<RetainedFound>(std::move(request));
+    if (!shard || !services_.is_replicated()) return pass_on<RetainedFound>(std::move(request));
     const auto promise = std::make_shared<Promise<RetainedFound>>(this);
     auto later = promise->later();
     calls::call(this, services_, {*shard}, request, {.resend_ms = kResendMs}, [promise](auto found) {

@@ -36,7 +36,7 @@ void Router::gather(Subscriber& subscriber) {
   // Nothing is left for the next time: there may be a million of them.
   auto pending = std::exchange(subscriber.pending, {});
   const QueueId queue = queue_of_session(subscriber.session);
-  if (groups_.size() != 0 && services_.is_replicated()) {
+  if (groups_.size() != 0) {
     const auto shared =
         std::stable_partition(pending.begin(), pending.end(), [](const Delivery& each) { return each.share == 0; });
     if (shared != pending.end())

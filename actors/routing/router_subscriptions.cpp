@@ -101,12 +101,15 @@ caf::result<Subscribed> Router::subscribe(const Subscribe& request) {
   InterestChanged news{loop().index(), true};
   announce(request, news);
   const Await awaited = awaited_for(request);
-  if (changes_at_once() && news.empty() && !request.wants_retained && awaited == Await::nothing) return put(request, 0);
+  const bool wants_mark = request.wants_retained && !services_.routes_across_nodes();
+  if (changes_at_once() && news.empty() && !wants_mark && awaited == Await::nothing) return put(request, UINT64_MAX);
   const auto lot = newest_changes();
-  lot->wants_retained = lot->wants_retained || request.wants_retained;
+  lot->wants_retained = lot->wants_retained || wants_mark;
   if (request.subscriber) lot->sessions.push_back(request.subscriber.id());
   return put_when_known(
-      lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); }, awaited);
+      lot, news,
+      [this, request, wants_mark](std::uint64_t as_of) { return put(request, wants_mark ? as_of : UINT64_MAX); },
+      awaited);
 }
 
 caf::result<Subscribed> Router::restore(const RestoreSubscriptions& request) {
@@ -245,7 +248,7 @@ void Router::tell_interest(const InterestChanged& news, const std::function<void
 
 std::uint32_t Router::slot_for(const Subscribe& request) {
   if (const auto known = slot_of(request.session); known != nobody) {
-    // In a cluster the shared subscriptions of a persistent session come without its actor.
+    // The shared subscriptions of a persistent session come without its actor.
     if (request.subscriber && is_lasting(request.session)) subscribers_[known].actor = request.subscriber;
     return known;
   }

@@ -164,16 +164,14 @@ class Registry : public Pinned<ClientRegistry::base> {
     bool holds_up_start = false;        ///< The node lets no client in before this is open.
 
     // These become true in their order.
-    bool is_loaded = false;      ///< Its log is read.
-    bool is_subscribed = false;  ///< The routers have the subscriptions of its sessions.
-    bool is_opening = false;     ///< Only in a cluster: the reachable nodes have attached their connections.
-    StartGate opened;            ///< It takes messages.
+    bool is_loaded = false;  ///< Its log is read.
+    bool is_subscribed = false;
+    StartGate opened;  ///< It takes messages.
     /// Every node has attached its connections, or is fenced. Until then no claim is granted, and nothing is due.
     bool knows_all_connections = false;
     bool are_old_wills_out = false;
 
-    bool has_link = false;  ///< Its shared subscriptions go through the link, as always in a cluster.
-    std::shared_ptr<delivery::SubscriberShard> intake;  ///< It is null until the shard is open in a cluster.
+    std::shared_ptr<delivery::SubscriberShard> intake;  ///< It is null until the shard is open.
     std::vector<std::string> claimers;                  ///< These wait for one of the flags above.
 
     std::unique_ptr<StateLog> log;
@@ -213,6 +211,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void claim(const ClaimClient& request, Promise<ClientClaimed> promise);
   /// The connection that has the identifier claims it once more: with what its client's DISCONNECT leaves.
   void claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise);
+  void take_over(const Presence& presence, TakenOver by);
   void release(const ReleaseClient& told);
   /// Nobody is connected: serves who waits, or forgets the client identifier.
   void go_on(Entry& entry);
@@ -237,9 +236,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void dispose(std::uint64_t session);
   void redispatch(std::uint64_t session, const Delivery& delivery);
   /// A number from 0 to `loops`, which stands for the link.
-  std::size_t router_of(const Shard& shard, std::string_view filter) const;
+  std::size_t router_of(std::string_view filter) const;
   SubscriptionRouter router(std::size_t number) const;
-  SubscriptionRouter router_of_share(std::uint64_t session, std::uint64_t share) const;
   ClientsNamed name_clients(const NameClients& request) const;
   /// Returns null unless the shard is loaded.
   Shard* find_shard(ShardId id) const;
@@ -314,11 +312,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// Takes some more sessions of a detached shard out of the router.
   void take_apart(const ShardRef& shard);
   void forget_own_filters(const Lasting& session);
-  void link_shard(Shard& shard);
-  /// The node may have founded a cluster.
-  void follow_cluster();
   /// Its sessions are subscribed. Opens it, and later begins to grant claims, as the nodes attach their connections.
   void await_nodes(Shard& shard);
+  calls::Reattachment::Progress progress_of(const Shard& shard);
+  void report_members(Shard& shard);
   void open_shard(Shard& shard, const interest::ShardLoad& load);
   void know_all_connections(Shard& shard);
   void release_claimers(Shard& shard);
@@ -334,7 +331,8 @@ class Registry : public Pinned<ClientRegistry::base> {
 
   // clients_start.cpp
   void follow_start();
-  void look_at_start();
+  bool has_restored_all() const;
+  void tell_restored();
   void restored(const SessionsRestored& told);
   void let_clients_come();
   /// Runs at the start and whenever a shard opens, because a takeover loads more sessions.
@@ -357,7 +355,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   void measure_disk(int turns);
 
   // clients_remote.cpp
-  static std::uint64_t holder_id(const ClaimClient& request) { return request.holder ? request.holder->id : 0; }
+  /// Only a next leader needs it. So a single node writes nothing when a client merely comes and goes.
+  std::uint64_t holder_id(const ClaimClient& request) const {
+    return request.holder && services_.is_replicated() ? request.holder->id : 0;
+  }
   void attach(const AttachClient& request, Promise<ClientClaimed> promise);
   static bool may_attach(const Shard& shard, const Entry& entry, const AttachClient& request);
   void attach_clean_session(Entry& entry, const ClaimClient& claim);

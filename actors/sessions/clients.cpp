@@ -7,7 +7,6 @@
 
 #include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
-#include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
@@ -68,7 +67,6 @@ Registry::behavior_type Registry::make_behavior() {
   services_.when_disk_is_low.add(guard([this] { look_after_logs(true); }));
   services_.shard_life.watch(guard([this] { follow_start(); }));
   services_.shard_lives.watch(guard([this](ShardId id) { follow_shard(id); }));
-  services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
   follow_start();
   for (const ShardId id : services_.shard_lives.shards()) follow_shard(id);
   const auto answer_later = [this]<class Request, class Reply>(const Request& request,
@@ -117,20 +115,13 @@ Registry::Shard* Registry::shard_of_client(std::string_view client_id) {
   return find_shard(client_shard(services_, client_id));
 }
 
-std::size_t Registry::router_of(const Shard& shard, std::string_view filter) const {
-  if (!is_shared(filter)) return loop().index().value;
-  return shard.has_link ? services_.loops : routing::share_loop(filter, services_.loops);
+std::size_t Registry::router_of(std::string_view filter) const {
+  return is_shared(filter) ? services_.loops : loop().index().value;
 }
 
 SubscriptionRouter Registry::router(std::size_t number) const {
   return number == services_.loops ? SubscriptionRouter(services_.share_link)
                                    : SubscriptionRouter(services_.routers[number]);
-}
-
-SubscriptionRouter Registry::router_of_share(std::uint64_t session, std::uint64_t share) const {
-  const Shard* const shard = is_lasting(session) ? find_shard(shard_of_member(session)) : nullptr;
-  const bool is_linked = is_clean_member(session) || (shard && shard->has_link);
-  return router(is_linked ? services_.loops : routing::SharedGroups::loop_of(share, services_.loops));
 }
 
 Registry::Entry* Registry::find(std::string_view client_id) {
@@ -165,9 +156,14 @@ void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise)
   presence.next =
       std::make_unique<Claim>(Claim{request, std::move(promise), std::move(other_user), client.is_connected()});
   if (client.is_connected())
-    send(presence.owner, TakenOver{request.clean_start});
+    take_over(presence, {request.clean_start});
   else
     go_on(entry);
+}
+
+void Registry::take_over(const Presence& presence, TakenOver by) {
+  by.connection = presence.connection;
+  send(presence.owner, by);
 }
 
 void Registry::go_on(Entry& entry) {
@@ -297,7 +293,7 @@ void Registry::grant(Entry& entry, Claim claim) {
     reply.lasting = std::move(lasting);
   }
   claim.granted.deliver(std::move(reply));
-  if (client.waits()) send(presence.owner, TakenOver{presence.next->request.clean_start});
+  if (client.waits()) take_over(presence, {presence.next->request.clean_start});
 }
 
 void Registry::release(const ReleaseClient& told) {
@@ -409,11 +405,6 @@ void Registry::end_will(Entry& entry) {
 }
 
 void Registry::bury(std::shared_ptr<SessionState> state) {
-  for (auto& [router, request] : state->forget_requests(services_.loops))
-    send(services_.routers[router], std::move(request));
-  // Messages that a member of a shared subscription did not acknowledge go to another one; of those of QoS 2 nobody
-  // can say whether it has them [MQTT-4.8.2-5].
-  for (const auto id : state->outbound.publishes()) redispatch(state->number, state->outbound.kept(id));
   if (state->dropped != 0)
     BRAID_LOG_LIMITED(warning, "mqtt", {}, "a session ended; {} messages were not delivered because its queue was full",
                       state->dropped);
@@ -425,7 +416,7 @@ void Registry::bury(std::shared_ptr<SessionState> state) {
 void Registry::redispatch(std::uint64_t session, const Delivery& delivery) {
   if (delivery.share == 0 || delivery.qos != 1) return;
   ask(
-      this, router_of_share(session, delivery.share), Redispatch{delivery.share, session, false, {delivery}},
+      this, services_.share_link, Redispatch{delivery.share, session, false, {delivery}},
       [this, session, delivery](const Redispatched& reply) {
         if (reply.taken) return;
         // The member that was chosen could not store it, and nothing else has it.

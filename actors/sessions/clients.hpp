@@ -13,7 +13,7 @@
 // - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
 //   behind come here, to be given to others. In a cluster its will is in the log as well, for the next leader.
 //
-// A registry lives as long as its node, and has a shard for as long as the node leads that. In a cluster a connection
+// A registry lives as long as its node, and has a shard for as long as the node leads that. A connection
 // reaches it through remote/, and attaches again at each new leader.
 //
 // Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that has the
@@ -51,6 +51,7 @@ struct TakenOver {
   bool clean_start = false;      ///< of the other connection that has its client identifier now: the session ends too
   bool memory_is_short = false;  ///< there is no other: it keeps more memory than others
   bool is_lost = false;          ///< The registry knows the connection no more, and sees to its will.
+  std::uint64_t connection = 0;  ///< As in its ClaimClient.
 };
 using TakeoverTarget = caf::typed_actor<caf::reacts_to<TakenOver>, caf::reacts_to<Deliver>>;
 
@@ -61,7 +62,7 @@ struct FencingToken {
   friend auto operator<=>(const FencingToken&, const FencingToken&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
-/// A connection that reaches its session by calls.
+/// A client's connection, on any node.
 struct RemoteHolder {
   std::uint64_t id = 0;  ///< It is random, and is stored with the session.
   /// These three name the connection for operators.
@@ -79,7 +80,11 @@ struct ClaimClient {
   TakeoverTarget owner = {};
   usage::OwnerRef user = {};
   bool respects_owner = false;  ///< It is refused if another user has the session or the connection.
-  std::shared_ptr<const RemoteHolder> holder = {};  ///< It is null for a connection of this node.
+  std::shared_ptr<const RemoteHolder> holder = {};  ///< It is null for a claim of the broker itself.
+  /// Unless it is null, it gets the messages that do not pass the session's queue, in place of `owner`.
+  SubscriberActor subscriber = {};
+
+  SubscriberActor receiver() const { return subscriber ? subscriber : SubscriberActor(owner); }
 };
 /// A session that outlives its connection, as its actor has to know it.
 struct LastingSession {
@@ -119,7 +124,7 @@ struct ReleaseClient {
   std::shared_ptr<const Departure> departure;  ///< from a lasting one
 };
 
-/// How a connection of another node has ended. That node repeats it to each new leader until it is answered, since
+/// How a connection has ended. Its node repeats it to each new leader until it is answered, since
 /// the log may still have the connection and its will. It is answered when all earlier changes of the session are
 /// stored.
 struct SettleClient {

@@ -91,11 +91,11 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
   std::size_t left = portion(kForgottenAtOnce);
   const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
     if (left-- == 0) return false;
-    requests.add(0, router_of(shard, filter)).filters.push_back(Bytes::copy(filter));
+    requests.add(0, router_of(filter)).filters.push_back(Bytes::copy(filter));
     return true;
   });
   if (is_last && session->has_left_share)  // it may only just have
-    for (std::size_t i = 0; i < services_.loops; ++i) requests.add(0, shard.has_link ? services_.loops : i);
+    requests.add(0, services_.loops);
   const auto missing = std::make_shared<std::size_t>(1);
   const auto one_done = in_epoch(shard, [this, &shard, session, walk, is_last, missing] {
     if (--*missing != 0) return;
@@ -175,8 +175,8 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
     drain(draining);
   };
   const std::uint64_t share = delivery->share;
-  ask(this, router_of_share(draining->session->number, share),
-      Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered, [](caf::error) {});
+  ask(this, services_.share_link, Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered,
+      [](caf::error) {});
 }
 
 void Registry::keep_until_drained(const std::string& client_id, const Lasting& session) {
@@ -240,7 +240,7 @@ void Registry::count_kept(Entry& entry) {
 
 void Registry::end_for_memory(Entry& entry) {
   Client& client = entry.second;
-  if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
+  if (client.is_connected()) return take_over(*client.presence, {.memory_is_short = true});
   if (client.is_opening()) return;
   BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                     "memory budget exceeded: ending an offline session that uses more than others");

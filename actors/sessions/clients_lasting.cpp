@@ -53,7 +53,7 @@ void Registry::open(Entry& entry, Claim claim) {
   session.is_made_by_holder = !presence.before->existed;
   // A connection of the broker itself, such as one that deletes the session, leaves it to its owner.
   if (claim.request.user || !session.usage) set_owner(entry, claim.request.user);
-  const SubscriberActor subscriber(claim.request.owner);
+  const SubscriberActor subscriber = claim.request.receiver();
   ++opening_;
   ++shard_of_session(session).opening;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
@@ -85,6 +85,7 @@ void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<Cli
   }
   entry.second.session->expiry_s = request.expiry_s;
   entry.second.session->will = request.will;
+  entry.second.session->holder = holder_id(request);
   if (!store(entry, stored)) stored(true);
 }
 
@@ -180,9 +181,7 @@ void Registry::rebind(const Lasting& session, const SubscriberActor& subscriber,
         this, router(i), Rebind{session.number, subscriber, static_cast<bool>(subscriber)},
         [one_done](const Rebound&) { one_done(); }, [one_done](caf::error) { one_done(); });
   };
-  if (!shard_of_session(session).has_link) {
-    routers_of(session.filters, loop().index().value, services_.loops).each(ask_router);
-  } else if (!session.filters.empty()) {
+  if (!session.filters.empty()) {
     ask_router(loop().index().value);
     ask_router(services_.loops);
   }
@@ -225,7 +224,7 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       if (!line.existed) continue;
       session.filters.erase(filter.view());
       session.has_left_share |= is_shared(filter.view());
-      removed.add(i, router_of(shard, filter.view())).filters.push_back(filter);
+      removed.add(i, router_of(filter.view())).filters.push_back(filter);
       continue;
     }
     if (!line.existed) {
@@ -244,14 +243,13 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     if (request.is_resent && are_still_to_come) line.existed = false;
     write_note({options, are_still_to_come || (wants_retained && !(if_new && line.existed))}, note);
     StateChange change{key, Bytes::copy({note, subscription_note_bytes})};
-    auto& part = added.add(i, router_of(shard, filter.view()));
+    auto& part = added.add(i, router_of(filter.view()));
     if (is_exclusive(filter.view()))
       exclusives_by_line.emplace(i, Exclusive{part.filters.size(), std::move(change), filter});
     else
       changes.push_back(std::move(change));
     part.filters.emplace_back(filter, options);
-    // In a cluster the store is read after the SUBACK, without a mark.
-    part.wants_retained |= wants_retained && !shard.has_link;
+    part.wants_retained |= wants_retained;
   }
   const auto one_stored = [work](bool stored) {
     work->reply.stored = work->reply.stored && stored;
@@ -293,7 +291,7 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
         failed);
   }
   count_kept(*entry);
-  if (!shard.has_link || shard.intake) return work->finish_one();
+  if (shard.intake) return work->finish_one();
   // The other nodes hear of the shard's subscriptions only when it opens.
   shard.opened.when_open(
       guard([this, work] { services_.cluster_interest.when_in_force(guard([work] { work->finish_one(); })); }));

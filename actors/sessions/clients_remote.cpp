@@ -28,7 +28,7 @@ void Registry::attach(const AttachClient& request, Promise<ClientClaimed> promis
     return go_on(entry);
   }
   Presence& presence = *client.presence;
-  if (client.is_connected()) send(presence.owner, TakenOver{.is_lost = true});
+  if (client.is_connected()) take_over(presence, {.is_lost = true});
   presence.connection = claim.connection;
   presence.owner = claim.owner;
   presence.holder = claim.holder;
@@ -50,7 +50,7 @@ void Registry::attach(const AttachClient& request, Promise<ClientClaimed> promis
     session.away_since_ms = session.away_since_us = 0;
     session.retained.reset();  // The connection has its cursors.
     store(entry, [](bool) {});
-    rebind(session, SubscriberActor(claim.owner), attached);
+    rebind(session, claim.receiver(), attached);
   }
   if (!client.waits()) return;
   // A claim has come first, when the registry did not know whom it would take over.
@@ -58,7 +58,7 @@ void Registry::attach(const AttachClient& request, Promise<ClientClaimed> promis
   const bool is_foreign = claim.user && (!next.user || next.user->key != claim.user->key);
   if (is_foreign) presence.next->other_user = claim.user->key;
   presence.next->takes_over = true;
-  if (!is_foreign || !next.respects_owner) return send(presence.owner, TakenOver{next.clean_start});
+  if (!is_foreign || !next.respects_owner) return take_over(presence, {next.clean_start});
   presence.next->granted.deliver({.lasting = nullptr, .is_foreign = true, .other_user = claim.user->key});
 }
 
@@ -87,6 +87,7 @@ void Registry::settle(const SettleClient& request, Promise<ClientSettled> promis
   if (!shard_of_client(request.client_id)) return;  // It has moved. The promise answers with an error.
   Shard& shard = *shard_of_client(request.client_id);
   for (const Delivery& delivery : request.unacknowledged) redispatch(clean_member(shard.id, request.holder), delivery);
+  if (!services_.is_replicated()) return promise.deliver({});  // No other leader can follow.
   Entry* const entry = find(request.client_id);
   Lasting* const session = entry ? entry->second.session.get() : nullptr;
   if (session && session->is_away && session->holder == request.holder) {

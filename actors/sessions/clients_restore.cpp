@@ -180,7 +180,6 @@ void Registry::tick() {
   for (const ShardRef& shard : shards_)
     if (shard)
       for (const auto& [entry, session] : std::exchange(shard->unstored_ends, {})) store_end(*entry, session);
-  follow_cluster();
   look_after_logs(false);
   if (services_.usage->limits_disk()) measure_disk(kMeasuringTurns);
   services_.publish_names.trim(services_.expiry_clock.now());
@@ -289,7 +288,7 @@ void Registry::adopt_some(Shard& shard) {
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
         shard.is_loaded = true;
-        if (services_.is_replicated()) link_shard(shard);
+        send(services_.share_link, LinkShard{shard.epoch, std::exchange(shard.names, {})});
         subscribe_some(shard);
       },
       [this, epoch = shard.epoch](caf::error reason) {
@@ -378,7 +377,7 @@ void Registry::subscribe_some(Shard& shard) {
     const bool whole = session.filters.walk(shard.restored_so_far, [&](std::string_view filter, const char* note) {
       if (room == 0) return false;
       --room;
-      auto& requests = by_router[router_of(shard, filter)];
+      auto& requests = by_router[router_of(filter)];
       if (requests.empty() || requests.back().session != session.number) requests.push_back(subscription_of(entry));
       requests.back().filters.emplace_back(Bytes::copy(filter), read_note(note).options);
       return true;

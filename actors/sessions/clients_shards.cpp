@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 //
-// A shard is attached to the registry for one leader epoch (actors/core/shard_life.hpp). In a cluster it passes these
+// A shard is attached to the registry for one leader epoch (actors/core/shard_life.hpp). It passes these
 // steps after its sessions are subscribed:
 //
-//   loaded   The other nodes are told of it, and their stand-ins attach the connections.
+//   loaded   The other nodes are told of it, and their proxies attach the connections.
 //   open     The reachable nodes have done so. Its interest is announced, and it takes messages.
 //   whole    Every node has done so, or is fenced. It grants claims, publishes wills and ends sessions.
 #include <algorithm>
@@ -101,61 +101,38 @@ void Registry::forget_own_filters(const Lasting& session) {
   send_request();
 }
 
-void Registry::link_shard(Shard& shard) {
-  shard.has_link = true;
-  send(services_.share_link, LinkShard{shard.epoch, std::exchange(shard.names, {})});
-}
-
-void Registry::follow_cluster() {
-  if (!services_.cluster_interest.has_begun() || !services_.is_replicated()) return;
-  for (const ShardRef& shard : shards_) {
-    if (!shard || !shard->is_subscribed || shard->has_link) continue;
-    link_shard(*shard);
-    const auto members = std::make_shared<std::vector<braid::Subscribe>>();
-    for (const Entry& entry : shard->clients) {
-      if (!entry.second.session || !has_shared_filters(entry.second.session->filters)) continue;
-      braid::Subscribe& member = members->emplace_back(subscription_of(entry));
-      FilterSet::Walk all;
-      entry.second.session->filters.walk(all, [&](std::string_view filter, const char* note) {
-        if (is_shared(filter)) member.filters.emplace_back(Bytes::copy(filter), read_note(note).options);
-        return true;
-      });
-    }
-    ask(
-        this, services_.share_link, RestoreSubscriptions{members}, [](const Subscribed&) {}, [](const caf::error&) {});
-    await_nodes(*shard);
-  }
-}
-
 void Registry::await_nodes(Shard& shard) {
-  constexpr std::int64_t kLookAgainMs = 2;
-  using Progress = calls::Reattachment::Progress;
-  if (!shard.has_link) {
-    shard.opened.open(loop());
-    return look_at_start();
-  }
-  shard.retry = after(kLookAgainMs, [this, &shard] { await_nodes(shard); });
   interest::ClusterInterest& cluster = services_.cluster_interest;
-  if (shard.epoch->is_over() || cluster.own_incarnation() == 0) return;
-  std::shared_ptr<SessionShard>& loaded = services_.session_shards[shard.id];
-  if (!loaded) {
-    loaded = std::make_shared<SessionShard>(shard.epoch, cluster.draw_life());
-    last_token_ = std::max(last_token_, cluster.own_incarnation() << 40);
-    cluster.note_loaded({shard.id, shard.epoch->epoch, loaded->life});
+  if (shard.epoch->is_over()) return;
+  if (cluster.own_life() == 0) {
+    shard.retry = when([&cluster] { return cluster.own_life() != 0; }, [this, &shard] { await_nodes(shard); });
+    return;
   }
-  // A node that has grown has had no leader before it.
-  const Progress progress = shard.knows_all_connections ? Progress::all : loaded->reattachment.look(services_);
-  if (progress != Progress::none && !std::exchange(shard.is_opening, true)) {
-    const auto announced = in_epoch(shard, [this, &shard, life = loaded->life] {
-      open_shard(shard, {shard.id, shard.epoch->epoch, life});
-    });
-    ask(
-        this, services_.share_link, ReportMembers{shard.id, loaded->life},
-        [announced](const MembersAnnounced&) { announced(); }, [](const caf::error&) {});
-  }
-  if (progress != Progress::all || !shard.intake) return;
-  shard.retry = {};
-  know_all_connections(shard);
+  const auto loaded = services_.session_shards[shard.id] =
+      std::make_shared<SessionShard>(shard.epoch, cluster.draw_life());
+  last_token_ = std::max(last_token_, cluster.own_life() << 40);
+  cluster.note_loaded({shard.id, shard.epoch->epoch, loaded->life});
+  services_.session_shard_loaded.tell(shard.id);
+  shard.retry = when([this, &shard] { return progress_of(shard) != calls::Reattachment::Progress::none; },
+                     [this, &shard] { report_members(shard); }, calls::Reattachment::kAwaitReachableMs);
+}
+
+calls::Reattachment::Progress Registry::progress_of(const Shard& shard) {
+  // A node that has started alone has had no leader before it.
+  if (shard.epoch->is_initial) return calls::Reattachment::Progress::all;
+  if (shard.epoch->is_over()) return calls::Reattachment::Progress::none;
+  return services_.session_shards.at(shard.id)->reattachment.look(services_);
+}
+
+void Registry::report_members(Shard& shard) {
+  if (shard.epoch->is_over()) return;
+  const std::uint64_t life = services_.session_shards.at(shard.id)->life;
+  const auto announced = in_epoch(shard, [this, &shard, life] {
+    open_shard(shard, {shard.id, shard.epoch->epoch, life});
+  });
+  ask(
+      this, services_.share_link, ReportMembers{shard.id, life}, [announced](const MembersAnnounced&) { announced(); },
+      [](const caf::error&) {});
 }
 
 void Registry::open_shard(Shard& shard, const interest::ShardLoad& load) {
@@ -163,11 +140,14 @@ void Registry::open_shard(Shard& shard, const interest::ShardLoad& load) {
   follow_shard(shard.id);
   services_.cluster_interest.open_shard(load);
   shard.opened.open(loop());
-  if (!shard.knows_all_connections && !shard.holds_up_start) shard.loaded_sessions = shard.clients.size();
+  if (!shard.holds_up_start) shard.loaded_sessions = shard.clients.size();
   shard.opened_at_ms = loop().now_ms();
   warn_if_sessions_exceed_budget();
-  await_nodes(shard);
-  look_at_start();
+  // The wills of a node that starts alone wait until all its subscribers are there.
+  const auto knows_all = [this, &shard] {
+    return progress_of(shard) == calls::Reattachment::Progress::all && !services_.is_starting_alone();
+  };
+  shard.retry = when(knows_all, [this, &shard] { know_all_connections(shard); });
 }
 
 void Registry::know_all_connections(Shard& shard) {

@@ -19,11 +19,12 @@ void Registry::follow_start() {
     return;
   }
   if (std::exchange(start_.has_begun, true)) return;
-  if (services_.serves_directly && !std::exchange(start_.is_reading, true)) services_.health->reads("MQTT sessions");
+  if (services_.is_starting_alone() && !std::exchange(start_.is_reading, true))
+    services_.health->reads("MQTT sessions");
   start_.epoch = services_.service_host.epoch;
   for (const ShardId shard : services_.shard_lives.shards()) {
     // In a cluster, each leader reads its shard's names.
-    if (shard.value < services_.state_shards || !services_.serves_directly) continue;
+    if (shard.value < services_.state_shards || !services_.is_starting_alone()) continue;
     ++start_.unread_names;
     load_names(shard, [this, epoch = start_.epoch](const std::vector<std::uint64_t>& names) {
       if (start_.epoch != epoch) return;
@@ -31,20 +32,21 @@ void Registry::follow_start() {
       --start_.unread_names;
     });
   }
-  start_timer_ = after(0, [this] { look_at_start(); });
+  start_timer_ = when([this] { return has_restored_all(); }, [this] { tell_restored(); });
 }
 
-void Registry::look_at_start() {
-  constexpr std::int64_t kLookAgainMs = 5;
-  if (!start_.has_begun || start_.has_told_restored) return;
+bool Registry::has_restored_all() const {
+  if (!services_.is_starting_alone()) return true;
   const auto is_done = [this](ShardId id) {
-    return id.value >= services_.state_shards || !services_.serves_directly ||
-           (shards_[id.value] && shards_[id.value]->opened.is_open());
+    return id.value >= services_.state_shards || (shards_[id.value] && shards_[id.value]->opened.is_open()) ||
+           !services_.shard_lives.of(id).is_here();
   };
-  if (start_.unread_names != 0 || !std::ranges::all_of(services_.shard_lives.shards(), is_done)) {
-    start_timer_ = after(kLookAgainMs, [this] { look_at_start(); });
-    return;
-  }
+  return start_.unread_names == 0 && std::ranges::all_of(services_.shard_lives.shards(), is_done) &&
+         services_.subscriber_shards->is_open(services_.common_shard());
+}
+
+void Registry::tell_restored() {
+  if (!start_.has_begun || start_.has_told_restored) return;
   start_.has_told_restored = true;
   const SessionsRestored restored{start_.epoch, std::exchange(start_.names, {})};
   for (const auto& registry : services_.clients) send(registry, restored);
@@ -69,9 +71,6 @@ void Registry::let_clients_come() {
   if (loop().index().value == 0) warn_if_sessions_exceed_budget();
   services_.shard_life.begin_serving();
   follow_start();
-  // In a cluster a shard may still be loading now, and has to hear from all nodes first.
-  for (const ShardRef& shard : shards_)
-    if (shard && !services_.is_replicated()) know_all_connections(*shard);
   tell_if_wills_are_out();
 }
 

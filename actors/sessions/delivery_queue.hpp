@@ -35,6 +35,8 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   };
   DeliveryQueue(const Limits& limits, MemoryBudget& budget) : limits_(limits), unwritten_(budget) {}
 
+  /// From now on it begins to write nothing to a log.
+  void stay_in_memory() { limits_.memory_bytes = limits_.max_bytes; }
   /// False when the limits leave no room for it. `work` is to be called behind a run of these.
   bool push(Delivery delivery);
   /// Whether the first that waits is in memory.
@@ -105,7 +107,7 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   /// What memory still needs of the log begins here.
   Offset needed() const;
 
-  const Limits limits_;
+  Limits limits_;
   Fifo<Item> memory_;
   std::uint64_t memory_bytes_ = 0;
   PinnedBlocks blocks_;          ///< that `memory_` lies in

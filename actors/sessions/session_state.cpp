@@ -9,15 +9,6 @@ bool has_shared_filters(const FilterSet& filters) {
   return !filters.all_of([](std::string_view filter) { return !is_shared(filter); });
 }
 
-LoopSet routers_of(const FilterSet& filters, std::size_t router, std::size_t loops) {
-  LoopSet set;
-  filters.all_of([&](std::string_view filter) {
-    set.insert(is_shared(filter) ? routing::share_loop(filter, loops) : router);
-    return true;
-  });
-  return set;
-}
-
 std::uint64_t SessionState::memory_bytes() const {
   // The router knows the text too, and so does a cursor while the subscription's retained messages are looked for.
   const std::uint64_t texts = filters.memory_bytes();
@@ -33,15 +24,14 @@ bool SessionState::shares_memory(std::uint64_t counted_bytes) {
   return memory_bytes() < counted_bytes / 2;
 }
 
-std::size_t SessionState::router_of(std::string_view filter, std::size_t loops) const {
-  if (!is_shared(filter)) return router;
-  return !is_remote ? routing::share_loop(filter, loops) : router == 0 ? 1 : 0;
+std::size_t SessionState::router_of(std::string_view filter) const {
+  return !is_shared(filter) ? router : router == 0 ? 1 : 0;
 }
 
-LoopSet SessionState::routers(std::size_t loops) const {
+LoopSet SessionState::routers() const {
   LoopSet set;
   filters.all_of([&](std::string_view filter) {
-    set.insert(router_of(filter, loops));
+    set.insert(router_of(filter));
     return true;
   });
   return set;
@@ -60,7 +50,7 @@ std::vector<std::pair<std::size_t, ForgetSession>> SessionState::forget_requests
   std::vector<std::pair<std::size_t, ForgetSession>> requests;
   std::vector<std::size_t> latest(loops + 1, SIZE_MAX);
   filters.all_of([&](std::string_view filter) {
-    const std::size_t at = router_of(filter, loops);
+    const std::size_t at = router_of(filter);
     if (latest[at] == SIZE_MAX || requests[latest[at]].second.filters.size() == most_filters) {
       latest[at] = requests.size();
       requests.push_back({at, {number, {}}});

@@ -92,8 +92,6 @@ struct SessionState {
   std::uint64_t number = 0;  ///< unique on the node, the session's name towards routers
   std::uint8_t router = 0;   ///< the loop whose router has its subscriptions
   static_assert(max_loops <= 1 + UINT8_MAX);
-  bool is_remote =
-      false;  ///< Its shared subscriptions lie with the service host, and are reached through the stand-in.
   FilterSet filters;
   Outbound outbound;
   std::shared_ptr<DeliveryQueue> queue;  ///< null while nothing ever waited
@@ -106,11 +104,10 @@ struct SessionState {
   /// Memory is short: a closer look. What others keep as well counts for its share from now on; whether that makes less
   /// than half of `counted_bytes`.
   bool shares_memory(std::uint64_t counted_bytes);
-  /// The router that has a subscription. For a remote session, every number but `router` means the stand-in, and may be
-  /// `loops`.
-  std::size_t router_of(std::string_view filter, std::size_t loops) const;
+  /// Returns `router`, or for a shared subscription another number, which stands for the proxy.
+  std::size_t router_of(std::string_view filter) const;
   /// The routers that know the session.
-  LoopSet routers(std::size_t loops) const;
+  LoopSet routers() const;
   /// Ends its subscriptions: by router, what to send to it.
   std::vector<std::pair<std::size_t, ForgetSession>> forget_requests(std::size_t loops) const;
 };
@@ -130,8 +127,6 @@ struct Departure {
 };
 
 bool has_shared_filters(const FilterSet& filters);
-/// The routers that have the subscriptions of a session whose own is `router`.
-LoopSet routers_of(const FilterSet& filters, std::size_t router, std::size_t loops);
 /// Of a filter in the index of a router, beside its text.
 inline constexpr std::uint64_t indexed_filter_bytes = 128;
 

@@ -75,14 +75,7 @@ class TransactionDispatcher final : public Pinned<TransactionCoordinator::base> 
 };
 
 /// A shard takes no write while its leader stops, and a marker may wait for a store that does not answer.
-constexpr std::int64_t kLastMarkersMs = 2000, kLookAtMarkersMs = 2;
-
-void await_markers(Loop& loop, const TransactionCoordinator& dispatcher, std::int64_t until_ms,
-                   const std::function<void()>& then) {
-  const auto* const actor = static_cast<TransactionDispatcher*>(caf::actor_cast<caf::abstract_actor*>(dispatcher));
-  if (!actor->stop_marking() || loop.now_ms() >= until_ms) return then();
-  loop.after(kLookAtMarkersMs, [=, &loop] { await_markers(loop, dispatcher, until_ms, then); });
-}
+constexpr std::int64_t kLastMarkersMs = 2000;
 
 }  // namespace
 
@@ -92,7 +85,8 @@ TransactionCoordinator spawn_transaction_dispatcher(LogServices& services,
 }
 
 void drain_transactions(Loop& loop, const TransactionCoordinator& dispatcher, const std::function<void()>& drained) {
-  await_markers(loop, dispatcher, loop.now_ms() + kLastMarkersMs, drained);
+  const auto* const actor = static_cast<TransactionDispatcher*>(caf::actor_cast<caf::abstract_actor*>(dispatcher));
+  loop.when([actor, alive = dispatcher] { return !actor->stop_marking(); }, drained, kLastMarkersMs);
 }
 
 }  // namespace braid

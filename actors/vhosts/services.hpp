@@ -5,7 +5,7 @@
 
 #include "actors/routing/services.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
-#include "actors/vhosts/remote/stand_in.hpp"
+#include "actors/vhosts/remote/proxy.hpp"
 #include "actors/vhosts/subscription_filter.hpp"
 
 namespace braid {
@@ -18,7 +18,7 @@ struct VhostServices : virtual RoutingServices {
   amqp::VhostDirectory amqp{loop.random()};  ///< kept by the actor below and its replica on this loop
   amqp::DefinitionsActor amqp_definitions;
   amqp::SubscriptionMatcher subscription_matcher;
-  amqp::QueueStandIn queue_stand_in;              ///< Of this loop, or of another if this one has no shard.
+  amqp::QueueProxy queue_proxy;                   ///< Of this loop, or of another if this one has no shard.
   QueueHost local_queues;                         ///< One per node.
   std::shared_ptr<amqp::FollowerState> follower;  ///< All loops share it.
 
@@ -39,11 +39,11 @@ struct VhostServices : virtual RoutingServices {
   }
   QueueAccess queue_host(std::size_t number) const {
     if (number < queues.size() && !is_replicated()) return queues[number];
-    return number == local_host() ? QueueAccess(local_queues) : QueueAccess(queue_stand_in);
+    return number == local_host() ? QueueAccess(local_queues) : QueueAccess(queue_proxy);
   }
   /// Together they have all queues of the shards.
   std::vector<QueueAccess> shard_hosts() const {
-    if (is_replicated()) return {queue_stand_in};
+    if (is_replicated()) return {queue_proxy};
     return {queues.begin(), queues.end()};
   }
 

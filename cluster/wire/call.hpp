@@ -34,7 +34,6 @@ struct Call {
   PartitionId partition{0};     ///< For kinds that concern one partition.
   CallBody body{};
   ShardId sender_shard{0};
-  bool reply_may_wait = false;  ///< Its reply waits briefly for another message to the caller, and shares that frame.
 };
 
 struct CallReply {

@@ -202,8 +202,7 @@ class Unpacker {
             LeaderEpoch(it.sender_epoch()),
             PartitionId(it.partition()),
             {bytes(it.fields()), list(it.payloads(), SIZE_MAX)},
-            ShardId(it.sender_shard()),
-            it.reply_may_wait()};
+            ShardId(it.sender_shard())};
   }
   CallReply unpack(const wire::CallReply& it) {
     return {

@@ -250,8 +250,7 @@ class Packer {
   }
   Offset<wire::Call> pack(const Call& it) {
     return wire::CreateCall(out_, it.kind, it.sender, it.id, it.attempt, it.epoch.value, it.sender_epoch.value,
-                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value,
-                            it.reply_may_wait);
+                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value);
   }
   Offset<wire::CallReply> pack(const CallReply& it) {
     return wire::CreateCallReply(out_, it.sender, it.id, static_cast<std::uint8_t>(it.error), pack(it.body.fields),

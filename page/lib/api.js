@@ -81,11 +81,18 @@ export const change = (url, body) => call('PATCH', url, { body });
 /** It is refused if one of that name exists. */
 export const create = (url, body, method = 'PUT') => call(method, url, { body, headers: { 'If-None-Match': '*' } });
 
+/** An integer that JavaScript would round is sent back as it came. */
+function keepLargeNumber(key, value, context) {
+  if (!Number.isInteger(value) || Number.isSafeInteger(value)) return value;
+  if (!context) throw new Problem(0, { detail: `This browser would round the value of ${key}.` });
+  return JSON.rawJSON(context.source);
+}
+
 /** Returns what is there now as `current`, and `save(method, body)`, which is refused once that has changed. */
 export async function checkOut(url) {
   const response = await send('GET', url);
   const headers = { 'If-Match': response.headers.get('ETag') };
-  return { current: await response.json(), save: (method, body) => call(method, url, { body, headers }) };
+  return { current: JSON.parse(await response.text(), keepLargeNumber), save: (method, body) => call(method, url, { body, headers }) };
 }
 
 export const remove = (url, query) => call('DELETE', url + queryOf(query));

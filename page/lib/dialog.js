@@ -19,7 +19,7 @@ export function field(label, name, { choices, value = '', help, ...attributes } 
         Object.entries(choices).map(([each, text]) => h('option', { value: each }, text)),
       )
     : h(attributes.rows ? 'textarea' : 'input', { name, autocomplete: 'off', spellcheck: 'false', ...attributes });
-  if (value !== '') control.value = value;
+  if (value !== '') control.value = control.given = value;
   return h('div.field', h('label', h('span', label), control), help && h('small', help));
 }
 
@@ -31,7 +31,13 @@ export const choicesOf = (...words) => Object.fromEntries(words.map((word) => [w
 export function form(run, ...content) {
   const trouble = h('div');
   const element = h('form', content, trouble);
-  element.values = () => Object.fromEntries(new FormData(element));
+  element.values = () => {
+    const values = Object.fromEntries(new FormData(element));
+    // A field of one line drops the line breaks of its text, also if nobody has edited it.
+    for (const { name, value, given } of element.elements)
+      if (name in values && typeof given === 'string' && value === given.replace(/[\r\n]/g, '')) values[name] = given;
+    return values;
+  };
   element.onsubmit = async (event) => {
     event.preventDefault();
     if (element.ariaBusy) return;

@@ -39,6 +39,8 @@ const editUser = ({ current: user, save } = {}) =>
       }),
       field('Roles', 'roles', {
         value: user?.roles.join(', '),
+        // The text could not say which commas belong to a name.
+        disabled: user?.roles.some((role) => /,|^\s|\s$/.test(role)),
         help: 'administrator has full access, and monitoring is read-only. ACLs can name other roles.',
       }),
       session.administers && field('Tenant', 'tenant', { value: user?.tenant }),
@@ -49,7 +51,7 @@ const editUser = ({ current: user, save } = {}) =>
       const said = {
         password: password || undefined,
         roles: roles
-          .split(',')
+          ?.split(',')
           .map((role) => role.trim())
           .filter(Boolean),
         tenant,

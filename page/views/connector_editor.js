@@ -3,7 +3,7 @@
 // Choosing a connector's type, and filling in its options. The YAML text is what gets probed and applied. The form is
 // generated from the type's options. The broker reads the text for it, and an edited field rewrites its entry there.
 import { addressOf, go } from '../lib/address.js';
-import { get, path, post, queryOf } from '../lib/api.js';
+import { Problem, get, path, post, queryOf } from '../lib/api.js';
 import { ask, choicesOf, field, form } from '../lib/dialog.js';
 import { fill, h, settled } from '../lib/dom.js';
 import { codeField } from '../lib/editor.js';
@@ -123,20 +123,27 @@ function optionFields({ options }, end) {
 
 /**
  * @param {string} text
- * @param {string} [own] This names the connector that is being changed. No other one is replaced.
+ * @param {{ settings?: Record<string, string> }} shown Of the connector that is being changed. No other one is replaced,
+ *   and this one only while it has these settings.
  */
-const apply = (text, own) =>
-  ask({
+function apply(text, shown) {
+  const own = shown.settings?.name;
+  const load = async () => (await get(path`ext/connect/v1/connectors/${own ?? ''}`)).settings;
+  return ask({
     title: 'Apply this connector?',
     text: own ? `It replaces ${own} if it has that name, and continues from its positions.` : 'Its name must be new.',
     verb: 'Apply',
     async run() {
+      if (own && JSON.stringify(await load()) !== JSON.stringify(shown.settings))
+        throw new Problem(0, { detail: 'Somebody has changed it meanwhile. Load the page again, and repeat your edit.' });
       const url = `${API}/apply${queryOf({ new: true, except: own })}`;
       const [{ name, result, problem: obstacle }] = (await post(url, { text })).connectors;
+      if (own) shown.settings = await load();
       go('connectors', { name });
       return `The connector ${name} is ${result}${obstacle ? `, but cannot start: ${obstacle}` : ''}.`;
     },
   });
+}
 
 /** @param {{ name: string, error: string, notes: string[] }} probed */
 function outcomeOf({ name, error, notes }) {
@@ -158,6 +165,7 @@ export async function connectorEditor(type, settings) {
   let current = { name: type, type, ...settings };
   const source = codeField('Connector, in YAML', 'text', { rows: 14, value: linesOf(current) });
   const fields = optionFields(plugin, plugin.direction === 'sink' ? 'from.topics' : 'to.topic');
+  const shown = { settings };
   const unreadable = h('div');
   const outcomes = h('div.field', { role: 'status' });
 
@@ -215,7 +223,7 @@ export async function connectorEditor(type, settings) {
   const buttons = h(
     'div.actions',
     h('button', 'Probe'),
-    adminAction('Apply', () => apply(source.area.value, settings?.name), 'primary'),
+    adminAction('Apply', () => apply(source.area.value, shown), 'primary'),
   );
   return columns(
     panel(`Options of ${type}`, null, unreadable, fields),

@@ -181,8 +181,8 @@ class Queue {
 
   /// A consumer has had these from the former leader. Those that are ready here become its own again.
   void hold_again(const ConsumerKey& key, std::uint8_t priority, Offset first, std::uint32_t count);
-  /// The same for messages that it has acknowledged or rejected.
-  void settle_again(std::uint8_t priority, Offset first, std::uint32_t count, bool is_rejected);
+  /// The same for messages that it has acknowledged, rejected, received or finished, in any order.
+  void settle_again(std::uint8_t priority, Offset first, std::uint32_t count, Settlement settlement);
   /// It was the single active consumer, and takes precedence over one that holds nothing.
   void activate_again(const ConsumerKey& key);
 

@@ -30,9 +30,17 @@ void Queue::hold_again(const ConsumerKey& key, std::uint8_t priority, Offset fir
   release(consumer);
 }
 
-void Queue::settle_again(std::uint8_t priority, Offset first, std::uint32_t count, bool is_rejected) {
-  for_each_ready(priority, first, count,
-                 [&](Level&, Offset offset, std::uint32_t bytes) { take_out(priority, offset, bytes, is_rejected); });
+void Queue::settle_again(std::uint8_t priority, Offset first, std::uint32_t count, Settlement settlement) {
+  if (Level* const level = find_level(priority); level && settlement == Settlement::finish)
+    acknowledge(*level, first, count, kReceived);
+  for_each_ready(priority, first, count, [&](Level& level, Offset offset, std::uint32_t bytes) {
+    if (settlement != Settlement::receive)
+      return void(take_out(priority, offset, bytes, settlement == Settlement::reject));
+    level.cursor.hold(offset, kReceived, bytes);
+    level.held_bytes += bytes;
+    ++level.received;
+    remove_ready(level, bytes);
+  });
 }
 
 void Queue::activate_again(const ConsumerKey& key) {

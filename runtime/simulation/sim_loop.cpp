@@ -157,6 +157,7 @@ void SimLoop::call(const std::function<void()>& work) {
 
 template <class Work>
 void SimLoop::measure(const char* name, Work&& work) {
+  conditions().note_event();
   if (core_.observer.handler && name != kEventHandler) core_.observer.handler(host_.name, name);
   if (!host_.measures) return work();
   host_.offloaded_us = 0;
@@ -204,8 +205,13 @@ void SimLoop::happen(const std::function<void()>& event) {
 void SimLoop::run_turn(const std::function<void()>& work) {
   const Turn turn(*this);
   call(work);
-  while (!turn_end_.empty())
-    for (const auto& each : std::exchange(turn_end_, {})) measure("end of an iteration", [&] { call(each); });
+  const auto end_turn = [this] {
+    while (!turn_end_.empty())
+      for (const auto& each : std::exchange(turn_end_, {})) measure("end of an iteration", [&] { call(each); });
+  };
+  end_turn();
+  call([this] { conditions().end_turn(); });
+  end_turn();
   perhaps_lag();
 }
 
@@ -231,6 +237,7 @@ void SimLoop::kill() {
   posted_later_.clear();
   turn_end_.clear();
   wheel_.clear();
+  conditions().clear();
   find_next_timer();
 }
 

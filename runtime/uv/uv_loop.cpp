@@ -218,6 +218,11 @@ void UvLoop::turn() {
     resume_jobs(until_ms);
     end_turn();
   }
+  try {
+    conditions().end_turn();
+  } catch (const std::exception& error) {
+    BRAID_LOG_LIMITED(error, "runtime", {{"loop", index_.value}}, "a condition of the loop threw: {}", error.what());
+  }
   poll();
 }
 
@@ -352,6 +357,7 @@ void UvLoop::shut_down() {
   remote_.close();
   for (; !jobs_.empty(); jobs_.pop_front()) discard_job(jobs_.front());
   wheel_.clear();
+  conditions().clear();
   turn_end_.clear();
   // Nobody starts to ring any more; who has started must be done before the bell goes.
   while (ringing_.load() != 0) std::this_thread::yield();

@@ -75,7 +75,10 @@ class UvLoop final : public Loop {
   bool has_line() const { return !put_off_.empty(); }
   /// Every callback of libuv that does work says when it begins and when it has ended; see TurnClock.
   void woke() { clock_.woke(); }
-  void handled(const char* what, const std::type_info* type = nullptr) { clock_.handled(what, type); }
+  void handled(const char* what, const std::type_info* type = nullptr) {
+    clock_.handled(what, type);
+    conditions().note_event();
+  }
   LoopTimes& times() { return clock_.times(); }
   const LoopTimes& times() const { return clock_.times(); }
   /// Runs a function that is no actor's; what it throws ends in the log, not in libuv, which is C.

@@ -157,7 +157,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     spread_test.Lending spread_test.ComingHome leaders_test faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test
     calls_test.Features calls_test.Storm changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test
-    routing_test.Routing routing_test.ColdStart barrier_test sessions_test.SessionFailover sessions_test.SessionOutage
+    routing_test.Routing routing_test.ColdStart barrier_test growth_test sessions_test.SessionFailover sessions_test.SessionOutage
     sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures transfers_test.Transfers
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
     admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes

@@ -18,6 +18,7 @@
 #include "actors/door/console_sessions.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/groups/group_calls.hpp"
+#include "actors/log/calls/multiplexer.hpp"
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/delivery/route_calls.hpp"
 #include "actors/routing/retained_front.hpp"
@@ -45,8 +46,7 @@ void round_trip(const cluster::CallBody& body) {
 
 template <class... Requests>
 void round_trips(const cluster::CallBody& body) {
-  constexpr std::size_t kinds_of_streams = 12;
-  static_assert(sizeof...(Requests) + kinds_of_streams == kKinds);
+  static_assert(sizeof...(Requests) + 1 == kKinds, "all but the bundles of channels, which have no reply");
   (round_trip<Requests>(body), ...);
   (round_trip<ReplyTo<Requests>>(body), ...);
 }
@@ -66,7 +66,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode,
               ForwardedRequest, CheckConsoleSession, BackupRequest, ReadHistory, streams::ReadStream,
               streams::WriteStream>(body);
-  round_trip<PushFrames>(body);
+  round_trip<Bundle>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);
   round_trip<mqtt::SessionRequest>(body);

@@ -47,6 +47,51 @@ const CHECKS = {
     await api('DELETE', '/api/policies/%2F/shared');
   },
 
+  'a field that nobody has edited keeps its exact value': async (tab) => {
+    const change = async (name, values) => {
+      await rowOf(tab, name).getByRole('button', { name: 'Change' }).click();
+      await tab.sees(`Change ${name}`);
+      await tab.enter(values);
+      await tab.press('Change');
+      await tab.sees(`Changed ${name}.`);
+    };
+    await api('POST', '/api/v1/users', { name: 'comma', password: 'first-password', roles: ['x,administrator'] });
+    await tab.visit('access');
+    await change('comma', { Password: 'second-password' });
+    assert.deepEqual((await api('GET', '/api/v1/users/comma')).roles, ['x,administrator']);
+    await api('DELETE', '/api/v1/users/comma');
+
+    await api('PUT', '/api/vhosts/lines', { description: 'one\ntwo ' });
+    await tab.visit('vhosts');
+    await change('lines', {});
+    assert.equal((await api('GET', '/api/vhosts/lines')).description, 'one\ntwo ');
+    await api('DELETE', '/api/vhosts/lines');
+
+    const definition = { 'max-length-bytes': JSON.rawJSON?.('9007199254740993') ?? 1 };
+    await api('PUT', '/api/policies/%2F/large', { pattern: '^large', definition });
+    const stored = () => tab.page.evaluate(async () => (await fetch('api/policies/%2F/large')).text());
+    const [limit] = (await stored()).match(/"max-length-bytes": ?\d+/);
+    await tab.visit('policies');
+    await change('large', { Priority: '3' });
+    assert.ok((await stored()).includes(limit));
+    await api('DELETE', '/api/policies/%2F/large');
+  },
+
+  'a redrive is refused for a queue that was declared again after its preview': async () => {
+    const declare = async (payload) => {
+      await api('PUT', '/api/queues/%2F/again', { durable: true });
+      const message = { routing_key: 'again', payload, payload_encoding: 'string', properties: {} };
+      await api('POST', '/api/exchanges/%2F/amq.default/publish', message);
+    };
+    const redrive = (body) => api('POST', '/api/v1/queues/%2F/again/redrive', { to: 'resize.dead', ...body });
+    await declare('old');
+    const { until } = await redrive({ dry_run: true });
+    await api('DELETE', '/api/queues/%2F/again');
+    await declare('new');
+    await assert.rejects(redrive({ until }), /declared again/);
+    await api('DELETE', '/api/queues/%2F/again');
+  },
+
   '"New" refuses a name that exists, for every kind of thing': async (tab) => {
     const policy = { pattern: '^kept', definition: { 'max-length': 7 } };
     await api('PUT', '/api/policies/%2F/kept', policy);

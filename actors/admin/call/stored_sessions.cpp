@@ -33,10 +33,6 @@ void describe_here(AdminAgent& agent, ShardId, const mqtt::DescribeSessions& req
       mqtt::SessionsDescribed corrected = described;
       for (mqtt::SessionFacts& each : corrected.sessions) {
         each.logged = waiting.try_emplace(each.queue, each.logged).first->second;
-        // The client has connected to this node while it was alone, and the caller may be another.
-        if (each.connection != 0 && !each.holder)
-          each.holder = std::make_shared<mqtt::RemoteHolder>(mqtt::RemoteHolder{
-              0, NodeId{agent.services.settings.node_id}, agent.services.first_epoch, each.connection});
       }
       responder.reply(corrected);
     };

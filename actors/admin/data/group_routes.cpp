@@ -289,7 +289,8 @@ void commit_seek(AdminCall& call, const std::shared_ptr<Seek>& seek) {
                                  });
 }
 
-/// Without a topic: all that the group has committed. False: that is not possible, and is answered.
+/// Without a topic: all partitions of the topics in which the group has committed. False: that is not possible, and is
+/// answered.
 bool choose_places(AdminCall& call, Seek& seek, const OffsetsFetched& fetched) {
   if (!seek.places.empty()) {
     const std::map<OffsetKey, CommittedOffset> known(fetched.offsets.begin(), fetched.offsets.end());
@@ -305,16 +306,22 @@ bool choose_places(AdminCall& call, Seek& seek, const OffsetsFetched& fetched) {
     }
     return true;
   }
-  if (fetched.offsets.size() > Seek::kMostPartitions) {
-    call.invalid(fmt::format("the group has more than {} offsets", Seek::kMostPartitions), "name a topic");
-    return false;
-  }
-  for (const auto& [key, committed] : fetched.offsets) {
-    const TopicRef topic = call.services.directory.find(key.topic);
-    const auto said = visible_topic(call.caller.rights(), key.topic);
-    if (!said || !topic || !topic->partition(PartitionIndex{key.partition}) || committed.offset.value < 0) continue;
+  std::map<std::string, std::map<std::int32_t, Offset>> committed_by_topic;
+  for (const auto& [key, committed] : fetched.offsets)
+    if (committed.offset.value >= 0) committed_by_topic[key.topic][key.partition] = committed.offset;
+  for (const auto& [name, committed] : committed_by_topic) {
+    const TopicRef topic = call.services.directory.find(name);
+    const auto said = visible_topic(call.caller.rights(), name);
+    if (!said || !topic) continue;
     if (!call.allow(Verb::read, {Kind::topic, *said})) return false;
-    seek.places.push_back({topic, key.partition, committed.offset});
+    if (seek.places.size() + topic->partitions.size() > Seek::kMostPartitions) {
+      call.invalid(fmt::format("the group reads more than {} partitions", Seek::kMostPartitions), "name a topic");
+      return false;
+    }
+    for (std::int32_t partition = 0; partition < std::ssize(topic->partitions); ++partition) {
+      const auto at = committed.find(partition);
+      seek.places.push_back({topic, partition, at == committed.end() ? std::nullopt : std::optional(at->second)});
+    }
   }
   if (seek.places.empty())
     call.fail(404, "unknown_group", "the group '" + call.names[0] + "' has committed nothing", "name a topic");

@@ -77,6 +77,8 @@ void trim_topic(AdminCall& call) {
   const TopicRef topic = position ? find_topic(call, call.names[0]) : nullptr;
   if (!topic) return;
   if (topic->internal) return call.invalid("the topic belongs to the broker");
+  if (!topic->settings.mirror.empty())
+    return call.invalid("the topic is a read-only copy of a mirror", "trim the topic at its source");
   if (topic->settings.compacts() && !topic->settings.deletes_old())
     return call.invalid("records of this topic are removed only by compaction", "add delete to its cleanup.policy");
   auto wanted = call.given.has("offsets") ? std::vector<TopicPlace>() : places_of(call, topic, most_partitions);

@@ -57,7 +57,7 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
  protected:
   behavior_type make_behavior() override {
     ++services_.metrics.relayed_connections;
-    check_progress();
+    send_to_leader();
     return {[](const Wake&) {}};
   }
   void on_exit() override {
@@ -67,7 +67,7 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
   }
 
  private:
-  static constexpr std::int64_t kAwaitLeaderMs = 5000, kCheckEveryMs = 25;
+  static constexpr std::int64_t kAwaitLeaderMs = 5000, kPauseAfterRefusalMs = 25;
   /// The answer of a node that stops may be handled after the end of its connection has been noticed.
   static constexpr std::int64_t kAwaitLastAnswerMs = 250;
   /// Large bodies are paced, so that they leave room for replication on the connection to the leader.
@@ -80,8 +80,6 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
     std::uint64_t number = 0;
     NodeId node;
     std::uint64_t incarnation = 0;
-    std::int64_t sent_ms = 0;
-    std::optional<std::int64_t> lost_ms = {};
   };
 
   bool is_reachable(NodeId node) const {
@@ -93,27 +91,32 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
     return membership ? membership->all.current(node).number : 0;
   }
 
-  void check_progress() {
-    timer_ = after(kCheckEveryMs, [this, alive = WakeTarget(this)] { check_progress(); });
-    if (!attempt_) return send_to_leader();
-    const std::int64_t now_ms = loop().now_ms();
-    if (now_ms - attempt_->sent_ms >= kSendingMs) finish_sending();
-    if (!attempt_->lost_ms &&
-        (!is_reachable(attempt_->node) || incarnation_of(attempt_->node) != attempt_->incarnation))
-      attempt_->lost_ms = now_ms;
-    if (attempt_->lost_ms && now_ms - *attempt_->lost_ms >= kAwaitLastAnswerMs) give_up_attempt();
+  bool is_attempt_lost() const {
+    return !is_reachable(attempt_->node) || incarnation_of(attempt_->node) != attempt_->incarnation;
   }
+
+  void watch_attempt() {
+    const auto await_last_answer = [this] { timer_ = after(kAwaitLastAnswerMs, [this] { give_up_attempt(); }); };
+    timer_ = when([this] { return is_attempt_lost(); }, await_last_answer);
+    if (sending_bytes_ != 0) sending_timer_ = after(kSendingMs, [this] { finish_sending(); });
+  }
+
+  std::size_t paced_bytes() const { return request_.body.size() > kSmallForwardedBytes ? request_.body.size() : 0; }
+  bool has_room() const { return paced_bytes() == 0 || forwarder_->sending_bytes_ < kMostSendingBytes; }
+  bool can_send() const { return has_room() && is_reachable(services_.leader_of(ShardId{0})); }
 
   void send_to_leader() {
     const NodeId leader = services_.leader_of(ShardId{0});
-    const std::size_t bytes = request_.body.size() > kSmallForwardedBytes ? request_.body.size() : 0;
-    const bool has_room = bytes == 0 || forwarder_->sending_bytes_ < kMostSendingBytes;
     if (loop().now_ms() >= until_ms_)
-      return has_room ? fail("not_leader", "shard 0 has no reachable leader, so the request was not carried out")
-                      : fail("overloaded", "too many large requests are waiting to be sent to the leader of shard 0");
-    if (!has_room || !is_reachable(leader)) return;
-    forwarder_->sending_bytes_ += sending_bytes_ = bytes;
-    attempt_ = {++attempts_, leader, incarnation_of(leader), loop().now_ms()};
+      return has_room() ? fail("not_leader", "shard 0 has no reachable leader, so the request was not carried out")
+                        : fail("overloaded", "too many large requests are waiting to be sent to the leader of shard 0");
+    if (!can_send()) {
+      timer_ = when([this] { return can_send(); }, [this] { send_to_leader(); }, until_ms_ - loop().now_ms());
+      return;
+    }
+    forwarder_->sending_bytes_ += sending_bytes_ = paced_bytes();
+    attempt_ = {++attempts_, leader, incarnation_of(leader)};
+    watch_attempt();
     ++open_calls_;
     calls::call(this, services_, {ShardId{0}, std::nullopt, leader}, request_, kSendOnce,
                 [this, number = attempts_](Result<calls::ForwardedResponse, Errc> response) {
@@ -127,7 +130,11 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
     if (!response) return give_up_attempt();
     finish_sending();
     attempt_.reset();
-    if (response->is_taken) answer(unpack_response(*std::move(response)));
+    response->is_taken ? answer(unpack_response(*std::move(response))) : send_again();
+  }
+
+  void send_again() {
+    timer_ = after(kPauseAfterRefusalMs, [this] { send_to_leader(); });
   }
 
   /// The leader may have run the request.
@@ -135,7 +142,7 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
     const NodeId node = attempt_->node;
     finish_sending();
     attempt_.reset();
-    if (request_.method == "GET") return;
+    if (request_.method == "GET") return send_again();
     fail("unknown_outcome", "node " + std::to_string(node.value) + ", which led shard 0, did not answer the request");
   }
 
@@ -165,7 +172,7 @@ class RequestForwarder::Request final : public Pinned<WakeTarget::base> {
   std::optional<Attempt> attempt_;  ///< The call whose answer counts.
   std::uint64_t attempts_ = 0;
   std::size_t open_calls_ = 0, sending_bytes_ = 0;
-  Timer timer_;
+  Timer timer_, sending_timer_;
 };
 
 bool RequestForwarder::is_needed() const {

@@ -185,7 +185,7 @@ void ask_whether_reached(AdminCall& call, std::string_view key, Sending& sending
                                    });
   };
   for (const RouterActor& router : call.services.routers) ask_for_subscribers(router);
-  if (call.services.may_be_wanted_by_services(*name)) ask_for_subscribers(call.services.queue_stand_in);
+  if (call.services.may_be_wanted_by_services(*name)) ask_for_subscribers(call.services.queue_proxy);
 }
 
 void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, const amqp::Routed& routed,
@@ -223,7 +223,7 @@ void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, 
                             stored);
   message.expiration = {};  // its time to live begins when it has waited
   for (const amqp::ExchangeNumber waiting : routed.delayed)
-    call.inquire<Published>(call.services.reach_delays(),
+    call.inquire<Published>(call.services.delay_proxy,
                             DelayMessages{vhost.name(), std::string(vhost.topology().exchange_name(waiting)),
                                           amqp::delay_ms(properties), batch(), properties.persistent()},
                             stored);

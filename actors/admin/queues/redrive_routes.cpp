@@ -47,8 +47,14 @@ class Redrive {
     }
     if (call_.given.has("ids")) return go_on();
     std::map<std::uint8_t, Offset> ends;
-    until_ = call_.given.text("until");
-    for (std::string_view rest = until_; !rest.empty();) {
+    const std::string queue_id = std::to_string(source_.queue.value);
+    until_ = call_.given.has("until") ? call_.given.text("until") : queue_id;
+    std::string_view rest = until_;
+    const std::string_view its_queue = security::take_until(rest, '_');
+    if (its_queue.empty() || its_queue.find_first_not_of("0123456789") != std::string_view::npos)
+      return call_.invalid("'until' is not what a dry run has returned");
+    if (its_queue != queue_id) return call_.fail(412, "out_of_date", "the queue has been deleted and declared again");
+    while (!rest.empty()) {
       const auto end = parse_message_id(security::take_until(rest, '_'));
       if (!end) return call_.invalid("'until' is not what a dry run has returned");
       ends.insert(*end);
@@ -56,7 +62,7 @@ class Redrive {
     measure_logs_of(call_, source_, [this, ends](const std::vector<AdminAgent::LogFigures>& measured) mutable {
       for (const AdminAgent::LogFigures& log : measured) {
         const std::uint8_t priority = priority_of(log.partition);
-        if (!call_.given.has("until")) until_.append(until_.empty() ? "" : "_").append(message_id(priority, log.end));
+        if (!call_.given.has("until")) until_.append("_").append(message_id(priority, log.end));
         const Offset end = call_.given.has("until") ? std::min(log.end, ends[priority]) : log.end;
         if (log.start < end) stretches_.push_front({priority, log.start, end, false});
       }
@@ -203,7 +209,7 @@ class Redrive {
   amqp::Access& access_;
   amqp::VhostView& vhost_;  ///< which `access_` holds
   const amqp::QueuePlace source_;
-  std::string until_;  ///< The id behind the last message to look at, for each priority.
+  std::string until_;  ///< The queue's id, and the id behind the last message to look at, for each priority.
   std::deque<Stretch> stretches_;
   std::vector<Parcel> parcels_;
   std::shared_ptr<const void> reservation_;  ///< of these

@@ -14,8 +14,7 @@ void no_such_vhost(AdminCall& call, const std::string& name) {
 }  // namespace
 
 amqp::DefinitionsActor definitions_of(const Services& services) {
-  const bool is_remote = services.is_replicated() || !services.shard_life.is_here();
-  return is_remote ? amqp::DefinitionsActor(services.queue_stand_in) : services.amqp_definitions;
+  return services.queue_proxy;
 }
 
 void find_vhosts(AdminCall& call, const std::optional<std::string>& name,

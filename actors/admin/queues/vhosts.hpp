@@ -11,7 +11,7 @@ namespace braid {
 
 using VhostRef = std::shared_ptr<amqp::VhostView>;
 
-/// Returns the store of definitions, or in a cluster its stand-in.
+/// Returns the store of definitions, or in a cluster its proxy.
 amqp::DefinitionsActor definitions_of(const Services& services);
 /// The one of that name, or all, as far as they are the tenant's; when what is stored has been read. One that is not
 /// there is answered.

@@ -10,14 +10,11 @@ namespace {
 
 void read_tier_figures(AdminAgent& agent, const calls::ReadTierFigures& request,
                        const TakeReply<calls::ReadTierFigures>& done) {
-  constexpr std::int64_t kAwaitCountMs = 20;
   const std::shared_ptr<tier::Archive> archive = agent.services.archive;
   if (!archive) return done({});
-  if (!archive->has_counted()) {
-    agent.loop().after(kAwaitCountMs,
-                       agent.guard([&agent, request, done] { read_tier_figures(agent, request, done); }));
-    return;
-  }
+  if (!archive->has_counted())
+    return agent.wait_until([archive] { return archive->has_counted(); },
+                            [&agent, request, done] { read_tier_figures(agent, request, done); });
   const auto figures = std::make_shared<TierFigures>();
   agent.elsewhere([archive, figures, now_ms = agent.loop().now_ms()] { *figures = archive->figures(now_ms); },
                   [figures, done] { done(*figures); });

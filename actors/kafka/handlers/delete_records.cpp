@@ -26,8 +26,8 @@ void delete_records(Session& session, const Call& call, DeleteRecordsRequest req
           place.error_code = partition ? ErrorCode::invalid_topic_exception : known.error();
           return;
         }
-        // As with Kafka: where records go by their keys, nobody cuts off the beginning.
-        if (known->settings.compacts() && !known->settings.deletes_old()) {
+        // As with Kafka: where records go by their keys, nobody cuts off the beginning. A mirror's copy is read-only.
+        if ((known->settings.compacts() && !known->settings.deletes_old()) || !known->settings.mirror.empty()) {
           place.error_code = ErrorCode::policy_violation;
           return;
         }

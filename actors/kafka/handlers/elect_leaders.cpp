@@ -111,13 +111,13 @@ bool is_any_preferred_missing(const Brokers& brokers) {
 
 void await_preferred(Session& session, const Call& call, ElectLeadersRequest request, const Brokers& before,
                      std::int64_t until_ms) {
-  constexpr std::int64_t look_again_ms = 20;
   const Brokers now(session);
   if (is_any_on_its_way(now) && session.loop().now_ms() < until_ms)
-    return void(
-        session.loop().after(look_again_ms, session.guard_answer([=, &session, request = std::move(request)]() mutable {
-          await_preferred(session, call, std::move(request), before, until_ms);
-        })));
+    return session.wait_until([&session] { return !is_any_on_its_way(Brokers(session)); },
+                              session.guard_answer([=, &session, request = std::move(request)]() mutable {
+                                await_preferred(session, call, std::move(request), before, until_ms);
+                              }),
+                              until_ms - session.loop().now_ms());
   const bool fails_for_all = !request.topic_partitions && is_any_preferred_missing(now);
   answer_election(session, call, std::move(request), [before, now, fails_for_all](const OpenPartition* partition) {
     if (!partition) return fails_for_all ? ErrorCode::preferred_leader_not_available : ErrorCode::election_not_needed;

@@ -30,53 +30,42 @@ enum class Kind : std::uint8_t {
   route_batches = 13,
   publish_committed = 14,
   report_counters = 15,
-  publish_parts = 16,
-  publish_answers = 17,
-  session_requests = 18,
-  session_events = 19,
-  list_clients = 20,
-  find_applied = 21,
-  definition_requests = 22,
-  definition_events = 23,
-  queue_requests = 24,
-  queue_events = 25,
-  definition_reports = 26,
-  definition_updates = 27,
-  list_amqp_clients = 28,
-  measure_node = 29,
-  group_request = 30,
-  pending_offsets = 31,
-  share_requests = 32,
-  share_events = 33,
-  find_retained = 34,
-  describe_sessions = 35,
-  list_sessions = 36,
-  remove_session = 37,
-  match_subscribers = 38,
-  identify_clients = 39,
-  fetch_steps = 40,
-  read_usage = 41,
-  read_tier_figures = 42,
-  count_object_uses = 43,
-  tier_request = 44,
-  transaction_request = 45,
-  ask_extension = 46,
-  ask_extension_node = 47,
-  forward_admin_request = 48,
-  check_console_session = 49,
-  backup_request = 50,
-  read_stream = 51,
-  write_stream = 52,
-  read_history = 53,
+  channel_frames = 16,
+  list_clients = 17,
+  find_applied = 18,
+  list_amqp_clients = 19,
+  measure_node = 20,
+  group_request = 21,
+  pending_offsets = 22,
+  find_retained = 23,
+  describe_sessions = 24,
+  list_sessions = 25,
+  remove_session = 26,
+  match_subscribers = 27,
+  identify_clients = 28,
+  fetch_steps = 29,
+  read_usage = 30,
+  read_tier_figures = 31,
+  count_object_uses = 32,
+  tier_request = 33,
+  transaction_request = 34,
+  ask_extension = 35,
+  ask_extension_node = 36,
+  forward_admin_request = 37,
+  check_console_session = 38,
+  backup_request = 39,
+  read_stream = 40,
+  write_stream = 41,
+  read_history = 42,
 };
-inline constexpr std::size_t kKinds = 54;
+inline constexpr std::size_t kKinds = 43;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
-  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
-         kind == Kind::share_requests || kind == Kind::share_events || kind == Kind::ask_extension_node ||
-         kind == Kind::forward_admin_request || kind == Kind::check_console_session || kind == Kind::backup_request ||
-         kind == Kind::read_history || (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
+  return kind == Kind::route_batches || (kind >= Kind::channel_frames && kind <= Kind::measure_node) ||
+         kind == Kind::ask_extension_node || kind == Kind::forward_admin_request ||
+         kind == Kind::check_console_session || kind == Kind::backup_request || kind == Kind::read_history ||
+         (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
 }
 
 struct Target {
@@ -98,8 +87,6 @@ struct Patience {
   bool fails_fast = false;
   /// Unless it is 0, the call is sent only while this incarnation of the caller holds a lease, and ends with that.
   std::uint64_t incarnation = 0;
-  /// Nothing waits for the reply, so it may wait for a frame that the callee sends anyway.
-  bool reply_may_wait = false;
 };
 
 struct CallShard {

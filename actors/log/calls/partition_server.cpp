@@ -104,7 +104,7 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   }
 
  private:
-  static constexpr std::int64_t kLookAtCommitMs = 2, kReadNamesAgainMs = 1000;
+  static constexpr std::int64_t kReadNamesAgainMs = 1000;
 
   /// How far the names of QoS 2 messages of a shard are known.
   struct Names {
@@ -184,14 +184,15 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
 
   /// A name counts only when its message is committed.
   void await_commit(ShardId shard, const std::shared_ptr<Names>& names, Offset end, std::vector<std::uint64_t> found) {
-    if (names->tenure != services_.tenure_of(shard) || !services_.serves(shard)) return finish(*names, false);
-    const ShardLog& logs = services_.log_of(shard);
-    if (!found.empty() && logs.committed_end(PublishNames::log_in(logs)) < end) {
-      loop().after(kLookAtCommitMs, guard([=, this, found = std::move(found)]() mutable {
-                     await_commit(shard, names, end, std::move(found));
-                   }));
-      return;
-    }
+    const auto is_lost = [=, this] { return names->tenure != services_.tenure_of(shard) || !services_.serves(shard); };
+    const auto is_committed = [&logs = services_.log_of(shard), end] {
+      return logs.committed_end(PublishNames::log_in(logs)) >= end;
+    };
+    if (is_lost()) return finish(*names, false);
+    if (!found.empty() && !is_committed())
+      return wait_until(
+          [=] { return is_lost() || is_committed(); },
+          [=, this, found = std::move(found)]() mutable { await_commit(shard, names, end, std::move(found)); });
     assert(!names->are_known && !names->waiting.empty() && "the names are read once for each tenure and sender epoch");
     services_.publish_names.know(found, services_.expiry_clock.now());
     finish(*names, true);

@@ -6,11 +6,11 @@
 
 namespace braid::calls {
 
-void Reattachment::note_report(leases::Incarnation from, std::uint32_t stand_ins) {
+void Reattachment::note_report(leases::Incarnation from, std::uint32_t proxies) {
   const std::lock_guard lock(mutex_);
   if (passed_over_ == from) passed_over_.reset();
   if (awaited_ && awaited_->empty()) return;
-  if (++reports_[from] >= stand_ins) complete_.insert(from);
+  if (++reports_[from] >= proxies) complete_.insert(from);
 }
 
 Reattachment::Progress Reattachment::look(LogServices& services) {

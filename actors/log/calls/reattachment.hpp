@@ -22,11 +22,14 @@ class Reattachment {
     all,        ///< Each node has reported, or is fenced.
   };
 
+  /// After this time `look` waits no longer for reachable nodes.
+  static constexpr std::int64_t kAwaitReachableMs = 2000;
+
   /// `former` was the leader before. Nobody waits for it if its port refuses, because its process has ended then.
   explicit Reattachment(NodeId former) : former_(former) {}
 
-  /// One of the node's `stand_ins` has attached all its connections.
-  void note_report(leases::Incarnation from, std::uint32_t stand_ins);
+  /// One of the node's `proxies` has attached all its connections.
+  void note_report(leases::Incarnation from, std::uint32_t proxies);
   /// The first call begins the wait.
   Progress look(LogServices& services);
   /// Whether the former leader was passed over for its port, and may still have its lease. A firewall can refuse
@@ -34,8 +37,6 @@ class Reattachment {
   bool may_former_serve(LogServices& services);
 
  private:
-  static constexpr std::int64_t kAwaitReachableMs = 2000;
-
   const NodeId former_;
   std::mutex mutex_;
   std::optional<std::vector<leases::Incarnation>> awaited_;

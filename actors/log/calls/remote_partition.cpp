@@ -110,8 +110,8 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
     if (const auto place = services_.directory.find_partition(partition_))
       waiting.to_probe = former_partitions(*place->topic, request.batch, partition_);
   const bool is_of_connection = request.is_routed_by_sender && request.source;
-  // A node that has just grown into a cluster has no incarnation yet. Its connections end with its leader epoch.
-  const bool has_just_grown = services_.serves_directly && services_.cluster_interest.own_incarnation() == 0;
+  // A node that has just grown into a cluster has no lease yet, and no other node that could fence it.
+  const bool has_just_grown = services_.cluster_interest.awaits_first_lease();
   if (services_.is_replicated() && services_.shard_life.is_here() && (!is_of_connection || has_just_grown) &&
       !request.sender)
     waiting.request.sender = services_.shard_life.leadership();

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A stand-in for a partition that any node may lead. It lives on the loop of its users, has a partition's interface,
+// A proxy for a partition that any node may lead. It lives on the loop of its users, has a partition's interface,
 // and turns their requests into calls. They see no change of the leader. On a single node that makes calls for a
 // test, it also routes what was stored to the subscribers.
 #pragma once

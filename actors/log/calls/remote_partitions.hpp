@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What the stand-ins of one loop share (remote_partition.hpp): their handles, the producer id that makes their appends
+// What the proxies of one loop share (remote_partition.hpp): their handles, the producer id that makes their appends
 // idempotent, and the account of the appends that wait for each shard.
 #pragma once
 
@@ -17,7 +17,7 @@ class RemotePartitions : public std::enable_shared_from_this<RemotePartitions> {
 
   /// Whether requests to this partition go straight to it, as on a single node.
   bool is_direct(const PartitionPlace& place) const;
-  /// While a stand-in exists all requests go through it, so that none overtakes another.
+  /// While a proxy exists all requests go through it, so that none overtakes another.
   bool has(PartitionId partition) const { return actors_.contains(partition); }
   PartitionActor open(PartitionId partition);
   /// Returns whether its handle was given out since the last call.

@@ -13,7 +13,7 @@
 namespace braid::calls {
 namespace {
 
-constexpr std::int64_t kCallTickMs = 20, kLongestBackOffMs = 500;
+constexpr std::int64_t kShortestBackOffMs = 20, kLongestBackOffMs = 500;
 constexpr std::uint64_t kShardCreditBytes = 4u << 20;
 constexpr std::size_t kRetriesPerTick = 500;
 
@@ -53,13 +53,12 @@ ShardCalls::Address ShardCalls::address_of(ShardId shard) const {
   return {services_.leader_of(shard), services_.epoch_of(shard)};
 }
 
-void ShardCalls::send(NodeId to, cluster::ShardMessage message, bool may_wait) {
+void ShardCalls::send(NodeId to, cluster::ShardMessage message) {
   if (to.value != services_.settings.node_id) {
     if (auto* call = std::get_if<cluster::Call>(&message.body); call && is_damaged_for_test(*call))
       call->body.payloads.emplace_back();
-    if (!services_.lane) return;
-    return may_wait ? services_.lane->send_remote_later(to, std::move(message))
-                    : services_.lane->send_remote(to, std::move(message));
+    if (services_.lane) services_.lane->send_remote(to, std::move(message));
+    return;
   }
   if (encodes_local_calls()) message = through_frame(std::move(message));
   host_.loop().post(host_.guard([this, to, message = std::move(message)] { hear(to, message); }));
@@ -81,7 +80,6 @@ void ShardCalls::call(CallShard request, Promise<ShardAnswered> promise) {
   const std::uint64_t id = ++last_number_;
   const std::int64_t until_ms = now_ms + request.patience.total_ms;
   Open& open = open_[id] = {std::move(request), std::move(promise), until_ms};
-  tick_later();
   if (!carries_records(open.request.kind)) return send_attempt(id, open);
   set_due(id, open, until_ms);
   credits_[shard].waiting.insert(id);
@@ -107,37 +105,49 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   set_due(id, open, patience.resend_ms == 0 ? open.until_ms : host_.loop().now_ms() + patience.resend_ms);
   if (patience.incarnation != 0 && (patience.incarnation != services_.cluster_interest.own_incarnation() ||
                                     !services_.cluster_interest.leased_snapshot()))
-    return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
+    return await_lease(id, open);
 
   const Leadership sender = target.sender ? Leadership(*target.sender) : Leadership{};
-  send(address.node,
-       {target.shard, 0, 0,
-        cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch, sender.epoch,
-                      target.partition.value_or(PartitionId{0}), body, sender.shard, patience.reply_may_wait}});
+  send(address.node, {target.shard, 0, 0,
+                      cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
+                                    sender.epoch, target.partition.value_or(PartitionId{0}), body, sender.shard}});
 }
 
 void ShardCalls::set_due(std::uint64_t id, Open& open, std::int64_t at_ms) {
   due_.erase({open.due_ms, id});
   open.due_ms = std::min(at_ms, open.until_ms);
   due_.emplace(open.due_ms, id);
+  start_timer();
 }
 
-void ShardCalls::tick_later() {
-  if (open_.empty() || timer_.running()) return;
-  timer_ = host_.after(kCallTickMs, [this] {
-    follow_leaders();
+void ShardCalls::start_timer() {
+  if (due_.empty() || (timer_.running() && timer_due_ms_ <= due_.begin()->first)) return;
+  timer_due_ms_ = due_.begin()->first;
+  timer_ = host_.after(std::max<std::int64_t>(timer_due_ms_ - host_.loop().now_ms(), 0), [this] {
     for (std::size_t left = portion(kRetriesPerTick);
          left > 0 && !due_.empty() && due_.begin()->first <= host_.loop().now_ms(); --left) {
       const std::uint64_t id = due_.begin()->second;
       retry_or_end(id, error_without_answer(open_.at(id).request.kind));
     }
-    tick_later();
+    start_timer();
+  });
+}
+
+void ShardCalls::await_lease(std::uint64_t id, Open& open) {
+  set_due(id, open, host_.loop().now_ms() + kLongestBackOffMs);
+  without_lease_.insert(id);
+  if (lease_timer_.running()) return;
+  interest::ClusterInterest& cluster = services_.cluster_interest;
+  const auto has_changed = [&cluster, before = open.request.patience.incarnation] {
+    return cluster.leased_snapshot() || cluster.own_incarnation() != before;
+  };
+  lease_timer_ = host_.when(has_changed, [this] {
+    for (const std::uint64_t each : std::exchange(without_lease_, {}))
+      if (const auto found = open_.find(each); found != open_.end()) set_due(each, found->second, 0);
   });
 }
 
 void ShardCalls::follow_leaders() {
-  if (followed_loans_ == services_.loans) return;
-  followed_loans_ = services_.loans;
   std::vector<std::uint64_t> unanswerable;
   for (auto& [id, open] : open_) {
     const CallShard& request = open.request;
@@ -181,7 +191,7 @@ void ShardCalls::take_reply(NodeId from, const cluster::CallReply& reply) {
   Open& open = found->second;
   if (reply.error == Errc::none || open.request.patience.resend_ms == 0)
     return finish(reply.id, {reply.error, reply.body, from});
-  const std::int64_t pause_ms = std::min(kCallTickMs << std::min(open.refusals++, 8u), kLongestBackOffMs);
+  const std::int64_t pause_ms = std::min(kShortestBackOffMs << std::min(open.refusals++, 8u), kLongestBackOffMs);
   set_due(reply.id, open, std::min(open.due_ms, host_.loop().now_ms() + pause_ms));
 }
 
@@ -203,10 +213,10 @@ bool ShardCalls::is_fenced(ShardId shard, const cluster::Call& call) {
 
 void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call) {
   if (call.kind >= kKinds) return disconnect_for_malformed_call(services_, from);
-  const Respond respond = host_.guard([this, from, shard, sender = call.sender, id = call.id,
-                                       may_wait = call.reply_may_wait](Errc error, cluster::CallBody body) {
-    send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}}, may_wait && error == Errc::none);
-  });
+  const Respond respond =
+      host_.guard([this, from, shard, sender = call.sender, id = call.id](Errc error, cluster::CallBody body) {
+        send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}});
+      });
   Handler& handler = services_.call_handlers[call.kind];
   const bool is_for_leader = !is_for_node(static_cast<Kind>(call.kind));
   if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))

@@ -21,6 +21,8 @@ class ShardCalls {
   ShardCalls(PinnedBase& host, LogServices& services) : host_(host), services_(services) {}
 
   void call(CallShard request, Promise<ShardAnswered> promise);
+  /// Call it when the loop has new assignments.
+  void follow_leaders();
   /// Takes a call or a reply.
   void hear(NodeId from, const cluster::ShardMessage& message);
 
@@ -47,12 +49,12 @@ class ShardCalls {
   };
 
   Address address_of(ShardId shard) const;
-  void send(NodeId to, cluster::ShardMessage message, bool may_wait = false);
+  void send(NodeId to, cluster::ShardMessage message);
   void send_attempt(std::uint64_t id, Open& open);
   void spend_credit(ShardId shard);
   void set_due(std::uint64_t id, Open& open, std::int64_t at_ms);
-  void tick_later();
-  void follow_leaders();
+  void start_timer();
+  void await_lease(std::uint64_t id, Open& open);
   void retry_or_end(std::uint64_t id, Errc last_error);
   void finish(std::uint64_t id, ShardAnswered answer);
   void take_reply(NodeId from, const cluster::CallReply& reply);
@@ -68,8 +70,9 @@ class ShardCalls {
   std::set<std::pair<std::int64_t, std::uint64_t>> due_;
   std::map<ShardId, Credit> credits_;
   std::map<ShardId, std::int64_t> fails_until_ms_;
-  std::shared_ptr<const cluster::Loans> followed_loans_;
-  Timer timer_;
+  std::set<std::uint64_t> without_lease_;  ///< These calls were not sent for lack of it.
+  std::int64_t timer_due_ms_ = 0;
+  Timer timer_, lease_timer_;
 
   std::map<std::pair<NodeId, ShardId>, Seen> seen_;
   std::map<ShardId, LeaderEpoch> highest_sender_epochs_;

@@ -8,8 +8,9 @@
 
 namespace braid::interest {
 
-void ClusterInterest::open(std::shared_ptr<RoutingLink> link) {
+void ClusterInterest::open(std::shared_ptr<RoutingLink> link, bool starts_alone) {
   link_ = std::move(link);
+  starts_alone_ = starts_alone;
   // The loop begins to turn after the journals are read, which may take long.
   services_.loop.post([this] { opened_at_ms_ = services_.loop.now_ms(); });
 }
@@ -22,6 +23,9 @@ void ClusterInterest::begin() {
   services_.shard_life.watch([this] {
     if (!services_.shard_life.is_here()) give_up(services_.common_shard());
   });
+  if (changes_.loaded.empty() && changes_.opened.empty()) return;
+  tell_watchers();
+  flush_soon();
 }
 
 void ClusterInterest::note_loaded(const ShardLoad& load) {
@@ -45,6 +49,7 @@ void ClusterInterest::announce(Owner owner, std::string_view filter, bool is_add
 }
 
 void ClusterInterest::when_in_force(std::function<void()> done) {
+  if (!has_begun_) return done();
   waiting_.push_back(std::move(done));
   ++unsent_;
   flush_soon();
@@ -56,6 +61,7 @@ void ClusterInterest::flush_soon() {
 
 void ClusterInterest::flush() {
   is_flush_due_ = false;
+  if (!has_begun_) return;
   cluster::MemberLink& member = *services_.member;
   RoutingLink::Changes changes = std::exchange(changes_, {});
   if (const std::size_t count = std::exchange(unsent_, 0); count != 0) {
@@ -94,6 +100,15 @@ const std::shared_ptr<const ShardLeaders>& ClusterInterest::leaders() {
 const std::shared_ptr<const Membership>& ClusterInterest::membership() {
   if (link_) refresh();
   return membership_;
+}
+
+const Membership* ClusterInterest::lives() {
+  if (!starts_alone_ || (link_ && link_->has_joined())) return membership().get();
+  if (!alone_.own) {
+    const NodeId node{services_.settings.node_id};
+    alone_ = {leases::Incarnation{node, 1}, leases::Incarnations({{node, {.number = 1}}})};
+  }
+  return &alone_;
 }
 
 void ClusterInterest::refresh() {

@@ -26,13 +26,13 @@ class ClusterInterest {
   ClusterInterest& operator=(const ClusterInterest&) = delete;
 
   /// Before the loop turns.
-  void open(std::shared_ptr<RoutingLink> link);
-  /// The node is part of a cluster from now on. Nothing is announced before.
+  void open(std::shared_ptr<RoutingLink> link, bool starts_alone);
+  /// The node is part of a cluster from now on. No filter is announced before, and loaded shards are announced now.
   void begin();
   bool has_begun() const { return has_begun_; }
 
   /// Returns a new ShardLoad::life. The node must have an incarnation.
-  std::uint64_t draw_life() { return own_incarnation() << 32 | ++last_life_; }
+  std::uint64_t draw_life() { return own_life() << 32 | ++last_life_; }
   /// These three are as in OwnInterest. A shard is given up before any of its filters is withdrawn for that reason.
   void note_loaded(const ShardLoad& load);
   void open_shard(const ShardLoad& load);
@@ -55,6 +55,12 @@ class ClusterInterest {
   const std::shared_ptr<const Membership>& membership();
   /// It is 0 while the node is fenced, or has not joined.
   std::uint64_t own_incarnation() { return membership() && membership_->own ? membership_->own->number : 0; }
+  /// These two are for channels. A node that has started alone counts as its first incarnation until it has one, so its
+  /// channels outlast the founding of a cluster.
+  const Membership* lives();
+  std::uint64_t own_life() { return lives() && lives()->own ? lives()->own->number : 0; }
+  /// Whether the node has started alone, and has never had a lease.
+  bool awaits_first_lease() const { return starts_alone_ && (!link_ || link_->last_lease_until_ms() == INT64_MIN); }
   /// For how long the node has had no lease. It is negative while it has one.
   std::int64_t without_lease_ms() const;
   /// Whether the lease has been missing for longer than a short disturbance explains.
@@ -79,7 +85,8 @@ class ClusterInterest {
 
   LogServices& services_;
   std::shared_ptr<RoutingLink> link_;
-  bool has_begun_ = false;
+  bool starts_alone_ = true, has_begun_ = false;
+  Membership alone_;
   std::uint32_t last_life_ = 0;
   std::uint64_t seed_ = 0;
   RoutingLink::Changes changes_;

@@ -13,12 +13,13 @@ namespace braid::interest {
 /// As ClusterInterest::when_in_force, for those filters. `done` is dropped if the epoch of the cluster's services ends
 /// first.
 inline void when_common_filters_apply(LogServices& services, const std::function<void()>& done) {
-  constexpr std::int64_t kLookAgainMs = 5;
-  if (services.subscriber_shards->is_open(services.common_shard()))
-    return services.cluster_interest.when_in_force(done);
-  services.loop.after(kLookAgainMs, [&services, done, epoch = services.shard_life.epoch()] {
-    if (!epoch.expired()) when_common_filters_apply(services, done);
-  });
+  const auto is_open = [&services] { return services.subscriber_shards->is_open(services.common_shard()); };
+  if (is_open()) return services.cluster_interest.when_in_force(done);
+  const Lifetime epoch = services.shard_life.epoch();
+  services.loop.when([is_open, epoch] { return epoch.expired() || is_open(); },
+                     [&services, done, epoch] {
+                       if (!epoch.expired()) services.cluster_interest.when_in_force(done);
+                     });
 }
 
 }  // namespace braid::interest

@@ -58,6 +58,7 @@ class RoutingLink {
     memory_bytes_ = memory_bytes;
     ++version_;
     if (have_leaders_changed && membership_changed_) membership_changed_();
+    if (wake_loops_) wake_loops_();
   }
   /// It changes with the snapshot, so a loop takes the lock only then.
   std::uint64_t version() const { return version_; }
@@ -69,8 +70,10 @@ class RoutingLink {
 
   /// A new incarnation's first snapshot is published before its first lease, so readers look at the lease first.
   void set_lease(std::int64_t until_ms) {
-    lease_until_ms_ = until_ms;
+    if (lease_until_ms_.exchange(until_ms) == until_ms) return;
     if (until_ms > last_lease_until_ms_) last_lease_until_ms_ = until_ms;
+    const std::lock_guard lock(mutex_);
+    if (wake_loops_) wake_loops_();
   }
   /// It is INT64_MIN before the first lease.
   std::int64_t last_lease_until_ms() const { return last_lease_until_ms_; }
@@ -81,17 +84,22 @@ class RoutingLink {
     const std::lock_guard lock(mutex_);
     membership_ = std::make_shared<const Membership>(std::move(membership));
     ++version_;
+    if (membership_->own) has_joined_ = true;
     if (membership_changed_) membership_changed_();
   }
+  /// Whether the node has had an incarnation since it started.
+  bool has_joined() const { return has_joined_; }
   /// It is null until the member has seen the link.
   std::shared_ptr<const Membership> membership() const {
     const std::lock_guard lock(mutex_);
     return membership_;
   }
-  /// `changed` also runs when a shard has a new leader. It runs on the member's thread, and must not call the link.
-  void on_membership(std::function<void()> changed) {
+  /// `changed` also runs when a shard has a new leader, and `wake_loops` after any change of the snapshot or the lease.
+  /// They run on the member's thread, and must not call the link.
+  void on_membership(std::function<void()> changed, std::function<void()> wake_loops) {
     const std::lock_guard lock(mutex_);
     membership_changed_ = std::move(changed);
+    wake_loops_ = std::move(wake_loops);
   }
 
   /// Work has been waiting for this node since that time.
@@ -113,7 +121,8 @@ class RoutingLink {
   std::atomic<std::uint64_t> version_ = 0, memory_bytes_ = 0;
   std::atomic<std::int64_t> lease_until_ms_ = INT64_MIN, last_lease_until_ms_ = INT64_MIN;
   std::shared_ptr<const Membership> membership_;
-  std::function<void()> membership_changed_;
+  std::atomic<bool> has_joined_ = false;
+  std::function<void()> membership_changed_, wake_loops_;
   std::map<NodeId, std::int64_t> unanswered_;
 };
 

@@ -58,6 +58,8 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
                                  ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
   services_.hear_remote = guard([this](NodeId from, const cluster::ShardMessage& it) { calls_.hear(from, it); });
+  services_.assignments_changed.add(
+      [&own = loop(), follow = guard([this] { calls_.follow_leaders(); })] { own.post(follow); });
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
   sync_regularly();
   count_memory_regularly();

@@ -89,7 +89,9 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   PartitionOpened start(const PartitionPlace& place);
   /// Calls `is_done` now, and again and again until it is.
   void await(std::function<bool()> is_done);
-  void look_at_awaited();
+  void watch_awaited();
+  /// Returns whether any has finished.
+  bool look_at_awaited();
   void tenure_changed(ShardId shard);
   /// Those from `first` on that are of another tenure.
   void end_old_partitions(PartitionId first);

@@ -13,7 +13,7 @@ namespace braid {
 
 namespace {
 constexpr std::size_t kLeastAwake = 64;
-constexpr std::int64_t kLookAtAwaitedMs = 5;
+constexpr std::int64_t kLookForLateMs = 100;
 }  // namespace
 
 // -- on the loop of who asks ------------------------------------------------------------------------------------------
@@ -50,10 +50,21 @@ bool PartitionHostActor::keeps_handle(PartitionId partition) {
 void PartitionHostActor::await(std::function<bool()> is_done) {
   if (is_done()) return;
   awaited_.push_back(std::move(is_done));
-  if (!awaited_timer_.running()) awaited_timer_ = after(kLookAtAwaitedMs, [this] { look_at_awaited(); });
+  if (!awaited_timer_.running()) watch_awaited();
 }
 
-void PartitionHostActor::look_at_awaited() {
+void PartitionHostActor::watch_awaited() {
+  const auto finishes_any = [this] {
+    bool is_any_done = false;
+    enter([&] { is_any_done = look_at_awaited(); });
+    return is_any_done;
+  };
+  if (!awaited_.empty())
+    awaited_timer_ = when(
+        finishes_any, [this] { watch_awaited(); }, kLookForLateMs);
+}
+
+bool PartitionHostActor::look_at_awaited() {
   bool is_any_done = false;
   for (std::size_t left = std::min(awaited_.size(), portion(kToldAtOnce)); left > 0; --left) {
     std::function<bool()> is_done = std::move(awaited_.front());
@@ -63,7 +74,7 @@ void PartitionHostActor::look_at_awaited() {
     else
       awaited_.push_back(std::move(is_done));
   }
-  if (!awaited_.empty()) awaited_timer_ = after(is_any_done ? 0 : kLookAtAwaitedMs, [this] { look_at_awaited(); });
+  return is_any_done;
 }
 
 // -- on the owner's loop ----------------------------------------------------------------------------------------------

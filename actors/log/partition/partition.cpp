@@ -388,10 +388,13 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  // The retained store of a node that has grown does not answer once its shard has left.
-  const bool awaits_services = !staged_.empty() || reading_ != 0 || (!retaining_.empty() && services_.serves_directly);
-  if (!pending_.empty() || !storing_.empty() || awaits_services) {
-    idle_timer_ = after(5, [this] { rest(); });
+  const auto has_finished = [this] {
+    // The retained store of a node that has grown does not answer once its shard has left.
+    const bool awaits_services = !staged_.empty() || reading_ != 0 || (!retaining_.empty() && !services_.is_in_cluster);
+    return pending_.empty() && storing_.empty() && !awaits_services;
+  };
+  if (!has_finished()) {
+    idle_timer_ = when(has_finished, [this] { rest(); });
     return;
   }
   for (auto& [id, parked] : std::exchange(parked_, {})) guest_of_->keep(placement_.id, std::move(parked));

@@ -23,18 +23,14 @@ struct ConnectCounts {
 /// It outlives the turning of its loop.
 class Extensions {
  public:
-  Extensions(LoopServices& services, std::shared_ptr<ConnectCounts> of_node,
-             const std::atomic<bool>& node_has_lost_term)
-      : counts(std::move(of_node)), has_lost_term(node_has_lost_term), services_(services) {}
+  Extensions(LoopServices& services, std::shared_ptr<ConnectCounts> of_node)
+      : counts(std::move(of_node)), services_(services) {}
 
   /// At the start, and behind each change. Clients that may not stay go.
   void follow_settings();
   void follow_hooks();
 
   const std::shared_ptr<ConnectCounts> counts;
-  /// True before any write fails for that reason. The next leader will take what this one cannot, so it is not
-  /// refused: the connection ends without an answer, and the client tries again.
-  const std::atomic<bool>& has_lost_term;
   BanList bans;
   Rewriter rewriter;
   bool inspects_publishes = false, inspects_deliveries = false;

@@ -35,14 +35,12 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(
-        *this, services_, calls::Kind::publish_answers,
-        {[this](const calls::StreamEnds& ends) { return calls::is_between_live_incarnations(services_, ends); },
-         [this](const calls::StreamEnds& from, const cluster::CallBody& frame) {
-           const auto answer = calls::decode<calls::PartAnswered>(frame);
-           if (answer) take_answer(from.peer, *answer);
-           return answer.has_value();
-         }});
+    calls::receive(
+        *this, services_, calls::kPublishAnswers,
+        [this](const calls::ChannelEnds& ends) { return calls::are_both_alive(services_, ends); },
+        [this](const calls::ChannelEnds& from, const calls::PartAnswered& answer) {
+          return take_answer(from.peer, answer), true;
+        });
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     follow_cluster();
     return {[this](const Retain& request) { return publish(request); },
@@ -55,7 +53,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
  private:
-  static constexpr std::int64_t kLookAgainMs = 10, kLookForLateMs = 250, kLookAtMovesMs = 50;
+  static constexpr std::int64_t kLookForLateMs = 250;
   /// A batch of QoS 0 waits so long for a shard's leader, and so long for any answer.
   static constexpr std::int64_t kAwaitLeaderMs = 2000, kDropAfterMs = 10'000;
   static constexpr std::size_t kAddressedAtOnce = 500;
@@ -142,16 +140,29 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     Frames none;
     send_to_own_connections(batch, none);
     addressing_[batch->flow].push_back(batch);
-    if (!address_timer_.running()) address_timer_ = after(kLookAgainMs, [this] { address_waiting(); });
+    if (!address_timer_.running()) address_timer_ = after(0, [this] { address_waiting(); });
+  }
+
+  /// What a batch waits for comes with a new snapshot, or with the lease. One of QoS 0 may be given up before.
+  void await_addresses() {
+    const auto has_changed = [this, before = services_.cluster_interest.leased_snapshot(), own = own_incarnation_] {
+      return services_.cluster_interest.leased_snapshot() != before || own_incarnation_ != own;
+    };
+    address_timer_ = when(
+        has_changed, [this] { address_waiting(); }, kLookForLateMs);
   }
 
   void address_waiting() {
+    const auto snapshot = services_.cluster_interest.leased_snapshot();
     std::size_t left = portion(kAddressedAtOnce);
     for (auto flow = addressing_.begin(); flow != addressing_.end() && left > 0;) {
       for (; left > 0 && !flow->second.empty() && address(flow->second.front()); --left) flow->second.pop_front();
       flow = flow->second.empty() ? addressing_.erase(flow) : std::next(flow);
     }
-    if (!addressing_.empty()) address_timer_ = after(left == 0 ? 0 : kLookAgainMs, [this] { address_waiting(); });
+    if (addressing_.empty()) return;
+    // The snapshot may have changed since the first of them was tried.
+    const bool is_stale = snapshot != services_.cluster_interest.leased_snapshot();
+    left == 0 || is_stale ? void(address_timer_ = after(0, [this] { address_waiting(); })) : await_addresses();
   }
 
   /// Returns false if the batch has to wait.
@@ -244,7 +255,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       frame.once = {it.once.names, it.once.again || frame.once.again};
       if (it.topic) std::tie(frame.topic_name, frame.topic) = std::pair(it.topic->name, it.topic->id);
       if (frame.for_retained_store != 0) frame.owner = calls::OwnerNames::of(batch->retained.owner);
-      stream_to(to).send(calls::encode(frame));
+      channel_to(to).send(std::move(frame));
     }
   }
 
@@ -267,10 +278,10 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       batch->outcome.is_wanted |= routers_.route(std::move(local), is_for_connections, admission, answered);
   }
 
-  calls::StreamSender& stream_to(leases::Incarnation to) {
+  calls::Channel<calls::PublishParts>& channel_to(leases::Incarnation to) {
     assert(!was_fenced_ && "a fenced incarnation sends nothing");
-    const calls::StreamEnds ends{to.node, shard_, own_incarnation_, to.number};
-    return streams_.try_emplace(ends, *this, services_, calls::Kind::publish_parts, ends).first->second;
+    const calls::ChannelEnds ends{to.node, shard_, own_incarnation_, to.number};
+    return channels_.try_emplace(ends, services_, calls::kPublishParts, ends).first->second;
   }
 
   void take_answer(NodeId from, const calls::PartAnswered& answer) {
@@ -402,6 +413,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     follows_moves_soon_ = false;
     const ShardSet moved = std::exchange(moving_, {});
     std::set<std::pair<std::uint64_t, ShardId>> held;  // By publisher.
+    std::set<NodeId> awaited;
     std::vector<std::pair<BatchRef, Frames>> due;
     for (auto& [number, part] : parts_) {
       Frames frames;
@@ -411,6 +423,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
           add_to(frames, number, owed);
           continue;
         }
+        if (is_awaited(owed)) awaited.insert(owed.sent_to->node.node);
         held.emplace(part.batch->flow, owed.shard);
         moving_.insert(owed.shard);
       }
@@ -420,7 +433,13 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     const ShardSet still_moving = std::exchange(moving_, moved);
     for (auto& [batch, frames] : due) send_frames(batch, frames);
     if (!follows_moves_soon_) moving_ = still_moving;
-    if (!moving_.empty()) moves_timer_ = after(kLookAtMovesMs, [this] { follow_moves_soon(); });
+    // Otherwise an answer brings the next pass.
+    const auto is_any_silent = [this, awaited] {
+      return std::ranges::any_of(awaited, [this](NodeId node) { return !delivery::may_answer(services_, node); });
+    };
+    moves_timer_ = moving_.empty() ? Timer()
+                                   : when(
+                                         is_any_silent, [this] { follow_moves_soon(); }, kLookForLateMs);
   }
 
   bool is_awaited(const Owed& owed) {
@@ -430,13 +449,13 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
   /// The clean sessions of a fenced incarnation are over, so nothing is owed to them.
   void forget_fenced_nodes() {
-    for (auto stream = streams_.begin(); stream != streams_.end();) {
-      const calls::StreamEnds ends = stream->first;
-      if (calls::is_between_live_incarnations(services_, ends)) {
-        ++stream;
+    for (auto channel = channels_.begin(); channel != channels_.end();) {
+      const calls::ChannelEnds ends = channel->first;
+      if (calls::are_both_alive(services_, ends)) {
+        ++channel;
         continue;
       }
-      stream = streams_.erase(stream);
+      channel = channels_.erase(channel);
       for (auto at = parts_.begin(); at != parts_.end();) {
         const auto& [number, part] = *at++;
         if (part.purpose == Part::For::connections && part.node == leases::Incarnation{ends.peer, ends.peer_life})
@@ -457,7 +476,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     parts_.clear();
     storing_.clear();
     addressing_.clear();
-    streams_.clear();
+    channels_.clear();
   }
 
   RoutingServices& services_;
@@ -467,7 +486,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   std::unordered_map<std::uint64_t, std::deque<BatchRef>> storing_, addressing_;
   std::map<std::uint64_t, Part> parts_;  ///< The unanswered ones, in the order in which they have to arrive.
   std::uint64_t last_part_ = 0;
-  std::map<calls::StreamEnds, calls::StreamSender> streams_;
+  std::map<calls::ChannelEnds, calls::Channel<calls::PublishParts>> channels_;
 
   std::shared_ptr<const interest::Membership> membership_;
   std::uint64_t own_incarnation_ = 0;

@@ -1,11 +1,11 @@
 // Braid, Apache-2.0.
 //
-// What an origin sends to the nodes that need a batch, and their answers. Both travel in streams between incarnations.
+// What an origin sends to the nodes that need a batch, and their answers. Both travel in channels between incarnations.
 #pragma once
 
 #include <string>
 
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "model/usage/ledger.hpp"
 
 namespace braid::calls {
@@ -41,11 +41,7 @@ struct PartAnswered {
   std::vector<delivery::AddressedShard> shards = {};
 };
 
-/// Whether both ends of a stream between incarnations are alive, as far as this node knows.
-inline bool is_between_live_incarnations(LogServices& services, const StreamEnds& ends) {
-  const auto& membership = services.cluster_interest.membership();
-  return membership && membership->own && membership->own->number == ends.own_life &&
-         !membership->all.is_over({ends.peer, ends.peer_life});
-}
+inline constexpr ChannelKind<PublishParts> kPublishParts{Traffic::publish_parts};
+inline constexpr ChannelKind<PartAnswered> kPublishAnswers{Traffic::publish_answers};
 
 }  // namespace braid::calls

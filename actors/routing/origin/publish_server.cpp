@@ -21,9 +21,8 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(
-        *this, services_, calls::Kind::publish_parts,
-        {std::bind_front(&PublishServer::accepts, this), std::bind_front(&PublishServer::take, this)});
+    calls::receive(*this, services_, calls::kPublishParts, std::bind_front(&PublishServer::accepts, this),
+                   std::bind_front(&PublishServer::take, this));
     services_.cluster_interest.watch(guard([this] {
       std::erase_if(answers_, [this](const auto& each) { return !is_alive(each.first); });
       routers_.fail_moved_stores();
@@ -38,46 +37,52 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   }
 
  private:
-  static constexpr std::int64_t kLookAtHeldMs = 10;
   static constexpr std::uint64_t kOpenPartBytes = 256;
 
   struct Held {
-    calls::StreamEnds from;
+    calls::ChannelEnds from;
     calls::PublishParts parts;
   };
 
-  bool is_alive(const calls::StreamEnds& ends) const { return calls::is_between_live_incarnations(services_, ends); }
-  bool accepts(const calls::StreamEnds& ends) const {
+  bool is_alive(const calls::ChannelEnds& ends) const { return calls::are_both_alive(services_, ends); }
+  bool accepts(const calls::ChannelEnds& ends) const {
     return is_alive(ends) && memory_.bytes() < services_.budget.cache_bytes(services_.loops);
   }
   bool can_store() const { return !services_.disk_space->low(); }
   static std::uint64_t bytes_of(const calls::PublishParts& parts) { return parts.batch.size() + kOpenPartBytes; }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
-    auto parts = calls::decode<calls::PublishParts>(frame);
-    if (!parts) return false;
-    if ((parts->for_sessions != 0 || parts->for_retained_store != 0) && (!held_.empty() || !can_store())) {
-      memory_.set(memory_.bytes() + bytes_of(*parts));
-      held_.push_back({from, *parts});
-      held_.back().parts.for_connections = parts->for_sessions = parts->for_retained_store = 0;
-      if (!held_timer_.running()) held_timer_ = after(kLookAtHeldMs, [this] { release_held(); });
+  bool take(const calls::ChannelEnds& from, calls::PublishParts& parts) {
+    if ((parts.for_sessions != 0 || parts.for_retained_store != 0) && (!held_.empty() || !can_store())) {
+      memory_.set(memory_.bytes() + bytes_of(parts));
+      held_.push_back({from, parts});
+      held_.back().parts.for_connections = parts.for_sessions = parts.for_retained_store = 0;
+      if (!held_timer_.running()) release_later();
     }
-    carry_out(from, *parts);
+    carry_out(from, parts);
     return true;
   }
 
   void release_held() {
     for (std::size_t left = portion(std::size_t{256}); left > 0 && !held_.empty(); --left, held_.pop_front()) {
       const auto& [from, parts] = held_.front();
-      const bool is_wanted = is_alive(from) && !services_.subscriber_shards->admit(parts.shards)->empty();
-      if (is_wanted && !can_store()) break;
+      if (!may_release()) break;
       memory_.set(memory_.bytes() - bytes_of(parts));
       if (is_alive(from)) carry_out(from, parts);
     }
-    if (!held_.empty()) held_timer_ = after(can_store() ? 0 : kLookAtHeldMs, [this] { release_held(); });
+    if (!held_.empty()) release_later();
   }
 
-  void carry_out(const calls::StreamEnds& from, const calls::PublishParts& parts) {
+  /// Whether the first part can be stored, or is no longer wanted.
+  bool may_release() const {
+    const auto& [from, parts] = held_.front();
+    return can_store() || !is_alive(from) || services_.subscriber_shards->admit(parts.shards)->empty();
+  }
+
+  void release_later() {
+    held_timer_ = when([this] { return may_release(); }, [this] { release_held(); });
+  }
+
+  void carry_out(const calls::ChannelEnds& from, const calls::PublishParts& parts) {
     const std::uint64_t for_shards = parts.for_retained_store != 0 ? parts.for_retained_store : parts.for_sessions;
     if (for_shards == 0 && parts.for_connections == 0) return;
     PublishBatch published{find_topic(parts), parts.batch, parts.publish_flags, parts.publisher};
@@ -110,15 +115,14 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
     return unknown;
   }
 
-  void answer(const calls::StreamEnds& to, const calls::PartAnswered& reply) {
+  void answer(const calls::ChannelEnds& to, const calls::PartAnswered& reply) {
     if (reply.part == 0 || !is_alive(to)) return;
-    answers_.try_emplace(to, *this, services_, calls::Kind::publish_answers, to)
-        .first->second.send(calls::encode(reply));
+    answers_.try_emplace(to, services_, calls::kPublishAnswers, to).first->second.send(reply);
   }
 
   RoutingServices& services_;
   NodeRouters routers_{*this, services_};
-  std::map<calls::StreamEnds, calls::StreamSender> answers_;
+  std::map<calls::ChannelEnds, calls::Channel<calls::PartAnswered>> answers_;
   /// Parts for the shards, which wait until the disk has space.
   std::deque<Held> held_;
   BudgetShare memory_;

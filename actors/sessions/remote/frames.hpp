@@ -1,14 +1,14 @@
 // Braid, Apache-2.0.
 //
-// What travels between a stand-in and a shard's leader. Most frames are the local messages without their actor handles.
-// Each stream runs between the stand-in's incarnation and one life of a shard.
+// What travels between a proxy and a shard's leader. Most frames are the local messages without their actor handles.
+// Each channel runs between the proxy's incarnation and one life of a shard.
 #pragma once
 
 #include <variant>
 
 #include "actors/routing/offer.hpp"
 #include "actors/routing/origin/publish_frames.hpp"
-#include "actors/sessions/remote/stand_in.hpp"
+#include "actors/sessions/remote/proxy.hpp"
 #include "actors/sessions/session_state.hpp"
 
 namespace braid::mqtt {
@@ -22,15 +22,7 @@ struct RemoteClaim {
   calls::OwnerNames user = {};
   bool respects_owner = false;
   RemoteHolder holder = {};
-};
-
-/// How far a connection has come in its session's queue.
-struct ConsumerPosition {
-  std::uint64_t window_bytes = 0;
-  Offset delivered_end{0};  ///< The connection has had all messages before this one.
-  /// Of those it holds these, and has received these and not finished them. All others are done. Both ascend.
-  std::vector<Offset> held = {}, received = {};
-  std::uint32_t credit = 0;
+  SubscriberActor session = {};  ///< Only a leader on the connection's own node gets this.
 };
 
 /// A connection that an earlier leader has granted. Its unanswered requests follow.
@@ -41,7 +33,6 @@ struct ResumeConnection {
   std::uint64_t last_request = 0;  ///< Requests up to this one may have been carried out before.
   std::vector<std::pair<Bytes, SubscribeOptions>> shared_filters = {};  ///< Of a clean session.
   bool is_busy = false;
-  std::optional<ConsumerPosition> position = {};
 };
 
 /// The last frame of a connection. It is answered by ClientSettled if it has a number.
@@ -49,17 +40,16 @@ struct EndConnection {
   SettleClient settlement;
 };
 
-/// The stand-in has resumed or settled all connections of the shard that it had at the beginning of this stream.
+/// The proxy has resumed or settled all connections of the shard that it had at the beginning of this channel.
 struct ConnectionsResumed {
   /// The newest QoS 2 messages that its clean sessions have got by shared subscriptions (PublishNames::by).
   std::vector<std::uint64_t> shared_names = {};
 };
 
 struct SessionRequest {
-  using Body =
-      std::variant<RemoteClaim, ResumeConnection, EndConnection, SettleClient, ConnectionsResumed, ChangeSubscriptions,
-                   RetainedSent, NoteIds, braid::Subscribe, braid::Unsubscribe, MemberBusy, Redispatch, DeliveriesTaken,
-                   FindRetained, QueueRetained, StartConsuming, StopConsuming, Settle, GrantCredit, SyncSettlements>;
+  using Body = std::variant<RemoteClaim, ResumeConnection, EndConnection, SettleClient, ConnectionsResumed,
+                            ChangeSubscriptions, RetainedSent, NoteIds, braid::Subscribe, braid::Unsubscribe,
+                            MemberBusy, Redispatch, DeliveriesTaken, QueueRetained>;
   std::uint64_t connection = 0;  ///< The id of the session's actor.
   std::uint64_t number = 0;      ///< Its answer has the same. It is 0 if there is none.
   Body body = {};
@@ -70,13 +60,13 @@ struct RequestFailed {};
 
 struct SessionEvent {
   using Body = std::variant<RequestFailed, ClientClaimed, ClientSettled, SubscriptionsChanged, IdsNoted, Subscribed,
-                            Unsubscribed, Redispatched, RetainedFound, RetainedQueued, ConsumeStarted, ConsumeStopped,
-                            SettlementsSynced, TakenOver, Deliver, OfferDeliveries, DeliverMessages, ConsumerCancelled>;
+                            Unsubscribed, Redispatched, RetainedQueued, TakenOver, Deliver, OfferDeliveries>;
   std::uint64_t connection = 0;
   std::uint64_t number = 0;  ///< Of the request that it answers. An offer has one of its own, for DeliveriesTaken.
   Body body = {};
 };
 
-}  // namespace braid::mqtt
+inline constexpr calls::ChannelKind<SessionRequest> kSessionRequests{calls::Traffic::session_requests};
+inline constexpr calls::ChannelKind<SessionEvent> kSessionEvents{calls::Traffic::session_events};
 
-BRAID_MESSAGE(braid::mqtt::SessionRequest)
+}  // namespace braid::mqtt

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What a stand-in keeps of one connection: all that the next leader of its shard has to be told of it.
+// What a proxy keeps of one connection: all that the next leader of its shard has to be told of it.
 #pragma once
 
 #include <deque>
@@ -11,19 +11,13 @@
 #include <set>
 #include <string>
 
+#include "actors/log/calls/pending_requests.hpp"
 #include "actors/log/interest/table.hpp"
-
-#include "actors/sessions/remote/consumer_progress.hpp"
 #include "actors/sessions/remote/frames.hpp"
 
 namespace braid::mqtt {
 
 struct RemoteConnection {
-  struct OpenRequest {
-    cluster::CallBody frame;
-    /// Returns false if the answer is of the wrong type.
-    std::function<bool(SessionEvent::Body&)> answer;
-  };
   struct SharedFilter {
     SubscribeOptions options;
     bool is_granted = false;
@@ -34,22 +28,20 @@ struct RemoteConnection {
   RemoteClaim claim = {};
   std::optional<FencingToken> token = {};  ///< It is unset until the claim is granted.
   std::uint64_t lasting = 0;               ///< The number of its session, if that outlives it.
-  /// The stand-in's stream in which the leader has heard of it last, or 0. Until then nothing else is sent.
-  std::uint64_t known_in_stream = 0;
+  /// The proxy's channel in which the leader has heard of it last, or 0. Until then nothing else is sent.
+  std::uint64_t known_in_channel = 0;
   bool has_had_will = false, publishes_will = false;
   bool is_busy = false;
   bool takes_deliveries = true;
   std::uint64_t last_offer = 0;  ///< The newest OfferDeliveries::number that the session has got for certain.
-  std::map<std::uint64_t, OpenRequest> requests = {};
+  calls::PendingRequests<SessionRequest, SessionEvent> requests = {};
   std::map<std::string, SharedFilter, std::less<>> shared_filters = {};  ///< Of a clean session.
-  std::unique_ptr<ConsumerRecord> consumer = {};
   std::unique_ptr<SettleClient> settlement = {};
 
   ResumeConnection resumption() const {
-    ResumeConnection resume{claim, *token, lasting, requests.empty() ? 0 : requests.rbegin()->first, {}, is_busy};
+    ResumeConnection resume{claim, *token, lasting, requests.empty() ? 0 : requests.all().rbegin()->first, {}, is_busy};
     for (const auto& [filter, its] : shared_filters)
       if (its.is_granted) resume.shared_filters.emplace_back(Bytes::copy(filter), its.options);
-    if (consumer) resume.position = consumer->position();
     return resume;
   }
 
@@ -64,11 +56,11 @@ struct RemoteConnection {
   bool may_be_stored() const { return !token || lasting != 0 || has_had_will; }
 };
 
-/// What a stand-in keeps of one shard.
+/// What a proxy keeps of one shard.
 struct RemoteShard {
   interest::Destination leader = {};  ///< It never goes back.
-  std::unique_ptr<calls::StreamSender> stream = {};
-  std::uint64_t stream_number = 0;
+  std::unique_ptr<calls::Channel<SessionRequest>> channel = {};
+  std::uint64_t channel_number = 0;
   std::set<std::uint64_t> connections = {};
   std::deque<std::uint64_t> shared_names = {};  ///< As in ConnectionsResumed.
 };

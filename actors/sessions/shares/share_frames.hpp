@@ -1,12 +1,12 @@
 // Braid, Apache-2.0.
 //
-// What travels between a link and its home. The streams run between a shard's life and the epoch of the cluster's
+// What travels between a link and its home. The channels run between a shard's life and the epoch of the cluster's
 // services.
 #pragma once
 
 #include <variant>
 
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/sessions/shares/share_link.hpp"
 
 namespace braid::mqtt {
@@ -27,7 +27,7 @@ struct LeaveGroups {
   std::vector<Bytes> filters;
 };
 
-/// The members that the stream has named so far are all that the shard has.
+/// The members that the channel has named so far are all that the shard has.
 struct MembersReported {
   std::vector<std::uint64_t> names = {};  ///< As in NoteDelivered.
 };
@@ -49,5 +49,8 @@ struct ShareEvent {
   std::uint64_t number = 0;  ///< Of the request that it answers.
   Body body = {};
 };
+
+inline constexpr calls::ChannelKind<ShareRequest> kShareRequests{calls::Traffic::share_requests};
+inline constexpr calls::ChannelKind<ShareEvent> kShareEvents{calls::Traffic::share_events};
 
 }  // namespace braid::mqtt

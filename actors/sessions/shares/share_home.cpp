@@ -25,7 +25,7 @@ struct ServedShard {
   };
   using Members = std::map<std::uint64_t, std::set<std::string, std::less<>>>;
 
-  std::unique_ptr<calls::StreamSender> events = {};  ///< To the newest life of the shard that has called.
+  std::unique_ptr<calls::Channel<ShareEvent>> events = {};  ///< To the newest life of the shard that has called.
   bool has_reported = false;
   Members members = {};
   Members unconfirmed = {};  ///< Those of earlier lives. They stay in their groups until the report.
@@ -42,9 +42,8 @@ class Home final : public Pinned<HomeHandle::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::share_requests,
-                           {std::bind_front(&Home::accepts, this), std::bind_front(&Home::take, this)});
-    services_.cluster_interest.watch(guard([this] { await_members(); }), services_.shard_life.epoch());
+    calls::receive(*this, services_, kShareRequests, std::bind_front(&Home::accepts, this),
+                   std::bind_front(&Home::take, this));
     await_members();
     return {[this](OfferDeliveries& offered) {
               Promise<DeliveriesTaken> promise(this);
@@ -62,25 +61,22 @@ class Home final : public Pinned<HomeHandle::base> {
   }
 
  private:
-  static constexpr std::int64_t kLookAgainMs = 5;
-
   // -- opening --------------------------------------------------------------------------------------------------------
 
   void await_members() {
-    // A node that is alone has no incarnation, and is told when that changes.
-    if (is_open_ || timer_.running() || services_.cluster_interest.own_incarnation() == 0) return;
-    if (services_.subscriber_shards->is_open(services_.common_shard())) return release_held();
-    if (!is_ready_ && has_all_members()) {
-      is_ready_ = true;
-      if (--*unready_ == 0) tell_routers({}, [this] { open_common_shard(); });
-    }
-    timer_ = after(kLookAgainMs, [this] {
-      timer_ = {};
-      await_members();
-    });
+    wait_until([this] { return has_all_members(); },
+               [this] {
+                 if (--*unready_ == 0) tell_routers({}, [this] { open_common_shard(); });
+               });
+    wait_until([this] { return services_.subscriber_shards->is_open(services_.common_shard()); },
+               [this] { release_held(); });
   }
 
   bool has_all_members() {
+    if (services_.shard_life.leadership()->is_initial)
+      return resuming_ == 0 && std::ranges::all_of(services_.shard_lives.shards(), [this](ShardId id) {
+               return id.value >= services_.state_shards || shards_[id].has_reported;
+             });
     const auto& snapshot = services_.cluster_interest.leased_snapshot();
     if (!snapshot || !services_.shard_life.has_loaded() || resuming_ != 0) return false;
     const interest::Interested found = snapshot->find_members();
@@ -124,23 +120,21 @@ class Home final : public Pinned<HomeHandle::base> {
 
   // -- from the links -------------------------------------------------------------------------------------------------
 
-  bool accepts(const calls::StreamEnds& ends) {
-    const auto& leaders = services_.cluster_interest.leaders();
-    if (!leaders || ends.shard.value >= services_.state_shards || !services_.runs_services()) return false;
-    const auto& leader = leaders->loaded[ends.shard.value];
+  bool accepts(const calls::ChannelEnds& ends) {
+    if (ends.shard.value >= services_.state_shards || !services_.runs_services()) return false;
+    const auto leader = services_.find_session_leader(ends.shard);
     return ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && leader &&
            leader->node == ends.peer && leader->life == ends.peer_life;
   }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
-    auto request = calls::decode<ShareRequest>(frame);
-    if (!request || !is_sound(*request, from.shard)) return false;
+  bool take(const calls::ChannelEnds& from, ShareRequest& request) {
+    if (!is_sound(request, from.shard)) return false;
     ServedShard& shard = shards_[from.shard];
     if (!shard.events || shard.events->ends() != from) begin_life(shard, from);
     if (shard.has_reported && !is_open_)
-      shard.held.push_back(std::move(*request));
+      shard.held.push_back(std::move(request));
     else
-      carry_out(shard, *request);
+      carry_out(shard, request);
     return true;
   }
 
@@ -156,8 +150,8 @@ class Home final : public Pinned<HomeHandle::base> {
            (!redispatch || std::ranges::all_of(redispatch->deliveries, has_message));
   }
 
-  void begin_life(ServedShard& shard, const calls::StreamEnds& ends) {
-    shard.events = std::make_unique<calls::StreamSender>(*this, services_, calls::Kind::share_events, ends);
+  void begin_life(ServedShard& shard, const calls::ChannelEnds& ends) {
+    shard.events = std::make_unique<calls::Channel<ShareEvent>>(services_, kShareEvents, ends);
     shard.has_reported = false;
     shard.held.clear();
     for (auto& [member, filters] : std::exchange(shard.members, {})) shard.unconfirmed[member].merge(filters);
@@ -170,8 +164,7 @@ class Home final : public Pinned<HomeHandle::base> {
   /// The result answers the request, unless the shard has a new life by then.
   static auto answer_to(ServedShard& shard, const ShareRequest& request) {
     return [&shard, ends = shard.events->ends(), member = request.member, number = request.number](const auto& reply) {
-      if (number != 0 && shard.events->ends() == ends)
-        shard.events->send(calls::encode(ShareEvent{member, number, reply}));
+      if (number != 0 && shard.events->ends() == ends) shard.events->send({member, number, reply});
     };
   }
 
@@ -284,7 +277,7 @@ class Home final : public Pinned<HomeHandle::base> {
   // -- offers ---------------------------------------------------------------------------------------------------------
 
   static void send_offer(ServedShard& shard, const OfferDeliveries& offered) {
-    shard.events->send(calls::encode(ShareEvent{offered.session, 0, offered}));
+    shard.events->send({offered.session, 0, offered});
   }
 
   void offer(OfferDeliveries offered, Promise<DeliveriesTaken> promise) {
@@ -334,8 +327,7 @@ class Home final : public Pinned<HomeHandle::base> {
   std::map<ShardId, ServedShard> shards_;
   std::map<std::uint64_t, MemberStanding> standings_;  ///< A router takes one only when it has the member.
   std::size_t resuming_ = 0;                           ///< Answers of routers that the opening waits for.
-  bool is_ready_ = false, is_open_ = false;
-  Timer timer_;
+  bool is_open_ = false;
   /// They lie above those of all earlier homes.
   std::uint64_t last_offer_ = static_cast<std::uint64_t>(services_.service_host.epoch.value) << 33;
 };

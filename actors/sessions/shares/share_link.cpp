@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 
+#include "actors/log/calls/pending_requests.hpp"
 #include "actors/log/interest/table.hpp"
 #include "actors/routing/delivery_record.hpp"
 #include "actors/sessions/services.hpp"
@@ -29,18 +30,11 @@ struct Member {
 
 /// What the link has of one shard, for one of its lives.
 struct LinkedShard {
-  struct OpenRequest {
-    cluster::CallBody frame;
-    /// Returns false if the answer is of the wrong type.
-    std::function<bool(ShareEvent::Body&)> answer;
-  };
-
   ShardEpochRef epoch;
   std::deque<std::uint64_t> names;  ///< As in MembersReported.
   std::uint64_t life = 0;           ///< It is 0 until the shard has all its members.
   std::map<std::uint64_t, Member> members = {};
-  std::map<std::uint64_t, OpenRequest> requests = {};
-  std::unique_ptr<calls::StreamSender> stream = {};
+  calls::RequestChannel<ShareRequest, ShareEvent> home = {};
   std::size_t open_offers = 0;
   bool has_announced = false;
 };
@@ -52,10 +46,13 @@ class Link final : public Pinned<ShareLink::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::share_events,
-                           {std::bind_front(&Link::accepts, this), std::bind_front(&Link::take, this)});
+    calls::receive(*this, services_, kShareEvents, std::bind_front(&Link::accepts, this),
+                   std::bind_front(&Link::take, this));
     services_.cluster_interest.watch(guard([this] {
-      for (auto& [id, shard] : shards_) follow_home(shard);
+      for (auto& [id, shard] : shards_) {
+        announce(shard);
+        follow_home(shard);
+      }
     }));
     services_.shard_lives.watch(guard([this](ShardId id) {
       if (const auto at = shards_.find(id); at != shards_.end() && at->second.epoch->has_ended()) forget(id);
@@ -117,9 +114,8 @@ class Link final : public Pinned<ShareLink::base> {
     ShardLife& life = services_.shard_lives.of(id);
     life.wait_in_drain_for(
         [&shard, &life] {
-          const bool has_work = shard.open_offers != 0 || !shard.requests.empty();
-          return life.takes_requests() ? !has_work
-                                       : shard.open_offers == 0 && (!shard.stream || shard.stream->is_idle());
+          const bool has_work = shard.open_offers != 0 || !shard.home.empty();
+          return life.takes_requests() ? !has_work : shard.open_offers == 0 && shard.home.await_confirmation();
         },
         life.epoch());
   }
@@ -141,6 +137,7 @@ class Link final : public Pinned<ShareLink::base> {
   }
 
   void announce(LinkedShard& shard) {
+    if (!services_.cluster_interest.has_begun()) return;
     if (std::exchange(shard.has_announced, !shard.members.empty()) != !shard.members.empty())
       services_.cluster_interest.announce(interest::Owner::of(shard.epoch->shard), interest::kMembersFilter,
                                           shard.has_announced);
@@ -148,9 +145,9 @@ class Link final : public Pinned<ShareLink::base> {
 
   void follow_home(LinkedShard& shard) {
     auto ends = shard.life != 0 ? calls::find_ends_to_services(services_, shard.epoch->shard) : std::nullopt;
-    if (!ends || (shard.stream && shard.stream->ends().peer_life >= ends->peer_life)) return;
+    if (!ends || (shard.home.ends() && shard.home.ends()->peer_life >= ends->peer_life)) return;
     ends->own_life = shard.life;
-    shard.stream = std::make_unique<calls::StreamSender>(*this, services_, calls::Kind::share_requests, *ends);
+    shard.home.open(services_, kShareRequests, *ends);
     for (const auto& [number, member] : shard.members) {
       JoinGroups join{member.client, member.tenant, {}, member.standing};
       for (const auto& [filter, its] : member.filters)
@@ -160,14 +157,12 @@ class Link final : public Pinned<ShareLink::base> {
     MembersReported report;
     if (!shard.members.empty()) report.names.assign(shard.names.begin(), shard.names.end());
     tell(shard, {0, 0, std::move(report)});
-    for (const auto& [number, request] : shard.requests) shard.stream->send(request.frame);
+    shard.home.resend();
   }
 
   // -- to the home ----------------------------------------------------------------------------------------------------
 
-  static void tell(LinkedShard& shard, const ShareRequest& request) {
-    if (shard.stream) shard.stream->send(calls::encode(request));
-  }
+  static void tell(LinkedShard& shard, ShareRequest request) { shard.home.send(std::move(request)); }
 
   /// `take` gets the reply, and the function that passes it on.
   template <class Reply>
@@ -179,16 +174,14 @@ class Link final : public Pinned<ShareLink::base> {
     auto later = promise->later();
     LinkedShard* const shard = find_shard(member);
     if (!shard) return later;  // The promise answers with an error.
-    const auto answer = [shard, promise, take = std::move(take)](ShareEvent::Body& answered) {
-      const Reply* const reply = std::get_if<Reply>(&answered);
+    const auto answer = [shard, promise, take = std::move(take)](ShareEvent& event) {
+      const Reply* const reply = std::get_if<Reply>(&event.body);
       if (!reply) return false;
       const auto pass_on = [promise, kept = *reply] { promise->deliver(kept); };
       take ? take(*shard, *reply, pass_on) : pass_on();
       return true;
     };
-    const cluster::CallBody frame = calls::encode(ShareRequest{member, ++last_request_, std::move(body)});
-    shard->requests.emplace(last_request_, LinkedShard::OpenRequest{frame, answer});
-    if (shard->stream) shard->stream->send(frame);
+    shard->home.request({member, ++last_request_, std::move(body)}, answer);
     return later;
   }
 
@@ -212,7 +205,7 @@ class Link final : public Pinned<ShareLink::base> {
   caf::result<Subscribed> subscribe(const braid::Subscribe& request) {
     LinkedShard* const shard = find_shard(request.session);
     if (!shard) return caf::make_error(caf::sec::request_receiver_down);
-    const bool is_part_of_report = request.is_resumed && !shard->stream;
+    const bool is_part_of_report = request.is_resumed && !shard->home.ends();
     Member& member = add_filters(*shard, request, is_part_of_report);
     if (is_part_of_report) return Subscribed{std::vector<bool>(request.filters.size())};
     ++member.open_requests;
@@ -271,32 +264,29 @@ class Link final : public Pinned<ShareLink::base> {
 
   // -- from the home --------------------------------------------------------------------------------------------------
 
-  bool accepts(const calls::StreamEnds& ends) const {
+  bool accepts(const calls::ChannelEnds& ends) const {
     const auto found = shards_.find(ends.shard);
-    return found != shards_.end() && found->second.stream && found->second.stream->ends() == ends &&
-           !found->second.epoch->is_over() && services_.shard_lives.of(ends.shard).takes_requests();
+    return found != shards_.end() && found->second.home.ends() == ends && !found->second.epoch->is_over() &&
+           services_.shard_lives.of(ends.shard).takes_requests();
   }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
-    auto event = calls::decode<ShareEvent>(frame);
-    if (!event) return false;
+  bool take(const calls::ChannelEnds& from, ShareEvent& event) {
     LinkedShard& shard = shards_.at(from.shard);
-    if (auto* offer = std::get_if<OfferDeliveries>(&event->body)) {
+    if (auto* offer = std::get_if<OfferDeliveries>(&event.body)) {
       if (std::ranges::any_of(offer->deliveries, [](const Delivery& it) { return !it.publication; })) return false;
-      return take_offer(shard, event->member, *offer), true;
+      return take_offer(shard, event.member, *offer), true;
     }
-    const auto request = shard.requests.extract(event->number);
-    return !request || request.mapped().answer(event->body);
+    return shard.home.finish(event);
   }
 
   using Answer = std::function<void(const ShareRequest::Body&)>;
 
   void take_offer(LinkedShard& shard, std::uint64_t number, OfferDeliveries& offer) {
     ++shard.open_offers;
-    const Answer answer = in_epoch(shard, [number, offered = offer.number, ends = shard.stream->ends()](
+    const Answer answer = in_epoch(shard, [number, offered = offer.number, ends = shard.home.ends()](
                                               LinkedShard& own, const ShareRequest::Body& body) {
       --own.open_offers;
-      if (offered != 0 && own.stream->ends() == ends) tell(own, {number, offered, body});
+      if (offered != 0 && own.home.ends() == ends) tell(own, {number, offered, body});
     });
     const auto member = shard.members.find(number);
     if (member == shard.members.end()) return answer(MemberGone{});
@@ -308,6 +298,7 @@ class Link final : public Pinned<ShareLink::base> {
       reply.error == Errc::none || can_wait ? answer(reply) : answer(MemberGone{});
     };
     note_names(shard, names_of(offer.deliveries));
+    offer.session = number;
     ask(this, caf::actor_cast<OfferTaker>(subscriber), std::move(offer), taken,
         [answer](const caf::error&) { answer(MemberGone{}); });
   }

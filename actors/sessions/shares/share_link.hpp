@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// In a cluster, the routers of the service host have all members of shared subscriptions. A shard's registry and agents
+// The routers of the service host have all members of shared subscriptions. A shard's registry and connections
 // reach them through their loop's link, which has a part of a router's interface. README.md has the rules.
 #pragma once
 

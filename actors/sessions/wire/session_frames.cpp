@@ -50,12 +50,11 @@ struct WireForm<mqtt::UnreleasedIds> {
   }
 };
 
-// Requests. The agent fills in the client identifier, the session and its queue.
+// Requests. The leader fills in the client identifier, the session and its queue.
 BRAID_FIELDS(mqtt::RemoteClaim, &S::client_id, &S::clean_start, &S::expiry_s, &S::will, &S::user, &S::respects_owner,
              &S::holder);
-BRAID_FIELDS(mqtt::ConsumerPosition, &S::window_bytes, &S::delivered_end, &S::held, &S::received, &S::credit);
 BRAID_FIELDS(mqtt::ResumeConnection, &S::claim, &S::token, &S::session, &S::last_request, &S::shared_filters,
-             &S::is_busy, &S::position);
+             &S::is_busy);
 BRAID_FIELDS(mqtt::Departure, &S::accepted, &S::ended, &S::expiry_s, &S::will_waits, &S::retained, &S::unreleased);
 BRAID_FIELDS(mqtt::SettleClient, &S::client_id, &S::holder, &S::keeps_will, &S::departure, &S::unacknowledged);
 BRAID_FIELDS(mqtt::EndConnection, &S::settlement);
@@ -67,7 +66,8 @@ BRAID_FIELDS(mqtt::NoteIds, &S::begun, &S::released);
 BRAID_FIELDS(Subscribe, &S::filters);
 BRAID_FIELDS(Unsubscribe, &S::filters);
 BRAID_FIELDS(MemberBusy, &S::busy);
-BRAID_FIELDS(QueueRetained, &S::deliveries);
+BRAID_FIELDS(RetainedTaker, &S::session, &S::router, &S::qos, &S::subscription_identifier);
+BRAID_FIELDS(QueueRetained, &S::deliveries, &S::as_of, &S::filter, &S::taker);
 BRAID_CALL_FIELDS(mqtt::SessionRequest, &S::connection, &S::number, &S::body);
 
 // Answers and events.

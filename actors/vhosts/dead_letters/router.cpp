@@ -68,7 +68,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
               if (services_.amqp_definitions)
                 send(services_.amqp_definitions, gone);
               else
-                send(services_.queue_stand_in, gone);
+                send(services_.queue_proxy, gone);
             },
             [this](const DeadLetters& letters) { return route(letters); }};
   }
@@ -148,9 +148,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   void resume_later(QueueId queue) {
-    constexpr std::int64_t kLookAtDefinitionsMs = 20;
     if (!services_.has_current_definitions())
-      return loop().after(kLookAtDefinitionsMs, guard([this, queue] { resume_later(queue); })), void();
+      return wait_until([this] { return services_.has_current_definitions(); }, [this, queue] { resume_later(queue); });
     loop().post(guard([this, queue] {
       if (!services_.has_current_definitions()) return resume_later(queue);
       Fifo<Unsure>& waiting = interrupted_.at(queue);

@@ -117,7 +117,7 @@ void DefinitionsKeeper::on_exit() {
   // The node goes on with these definitions until the next leader has sent its own.
   services_.amqp.for_each([](VhostView& view) { view.topology().watch({}); });
   if (restored_.is_open() && services_.follower)
-    services_.follower->synced_incarnation = services_.cluster_interest.own_incarnation();
+    services_.follower->synced_incarnation = services_.cluster_interest.own_life();
   if (services_.follower) services_.follower->is_deciding = false;
   Pinned::on_exit();
 }

@@ -138,31 +138,28 @@ void DefinitionsKeeper::declare_new(Declaration declaration, const QueueSettings
                                     Promise<QueueDefined> promise) {
   const std::string vhost = declaration.request.vhost, name = declaration.request.name;
   const QueueType type = declaration.type;
-  const auto with_policies =
-      [this, declaration = std::move(declaration), of_arguments,
-       held = std::make_shared<Promise<QueueDefined>>(std::move(promise))](const PolicySearch& search) mutable {
-        const auto view = directory().find(declaration.request.vhost);
-        if (!view) return held->deliver({no_vhost(declaration.request.vhost), {}, {}, 0, 0});
-        declaration.rules = rules_of(search);
-        declaration.policies_version = view->policies_version();
-        DeclareQueue to_host;
-        to_host.name = host_name(declaration.request.vhost, declaration.request.name);
-        to_host.owner = QueueOwner::amqp;
-        to_host.settings =
-            with_policy(declaration.wanted, of_arguments, declaration.rules ? *declaration.rules : PolicyRules{});
-        to_host.definition = declaration.wanted.encode();
-        if (declaration.request.exclusive) to_host.exclusive_to = declaration.request.session;
-        if (const SessionAddress asker = asker_of(declaration.request); services_.is_replicated()) {
-          // Its clients stay connected when the leader changes, so a queue has to survive that.
-          if (declaration.request.exclusive && asker.actor != 0)
-            to_host.home = asker;
-          else
-            to_host.settings.durable = true;
-        }
-        if (declaration.type == QueueType::stream)
-          return declare_stream(declaration, std::move(to_host), std::move(*held));
-        declare_at_host(declaration, std::move(to_host), std::move(*held));
-      };
+  const auto with_policies = [this, declaration = std::move(declaration), of_arguments,
+                              held = std::make_shared<Promise<QueueDefined>>(std::move(promise))](
+                                 const PolicySearch& search) mutable {
+    const auto view = directory().find(declaration.request.vhost);
+    if (!view) return held->deliver({no_vhost(declaration.request.vhost), {}, {}, 0, 0});
+    declaration.rules = rules_of(search);
+    declaration.policies_version = view->policies_version();
+    DeclareQueue to_host;
+    to_host.name = host_name(declaration.request.vhost, declaration.request.name);
+    to_host.owner = QueueOwner::amqp;
+    to_host.settings =
+        with_policy(declaration.wanted, of_arguments, declaration.rules ? *declaration.rules : PolicyRules{});
+    to_host.definition = declaration.wanted.encode();
+    if (declaration.request.exclusive) to_host.exclusive_to = declaration.request.session;
+    // Its clients stay connected when the leader changes, so a queue has to survive that.
+    if (const SessionAddress asker = asker_of(declaration.request); declaration.request.exclusive && asker.actor != 0)
+      to_host.home = asker;
+    else if (services_.is_replicated())
+      to_host.settings.durable = true;
+    if (declaration.type == QueueType::stream) return declare_stream(declaration, std::move(to_host), std::move(*held));
+    declare_at_host(declaration, std::move(to_host), std::move(*held));
+  };
   find_policies(vhost, name, type, with_policies);
 }
 
@@ -174,21 +171,21 @@ void DefinitionsKeeper::declare_at_host(const Declaration& declaration, DeclareQ
                                            : services_.other_nodes_host();
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
   const DefineQueue& request = declaration.request;
-  const bool may_make = !to_host.passive, claims = may_make && services_.is_replicated();
-  if (claims) {
+  const bool may_make = !to_host.passive;
+  if (may_make) {
     const auto again = [this, request, held] { declare(request, std::move(*held)); };
     if (const auto view = directory().find(request.vhost); view && view->find_queue(request.name)) return again();
     if (const auto [claim, is_new] = claimed_names_.try_emplace(to_host.name); !is_new)
       return claim->second.push_back(again);
+    ++declaring_[request.vhost];
   }
-  if (may_make) ++declaring_[request.vhost];
-  const auto answered = [this, declaration, held, may_make, claims](const QueueDeclared* answer) {
+  const auto answered = [this, declaration, held, may_make](const QueueDeclared* answer) {
     const DefineQueue& asked = declaration.request;
     if (may_make && --declaring_[asked.vhost] == 0) declaring_.erase(asked.vhost);
     std::vector<std::function<void()>> waiting;
-    if (claims) waiting = std::move(claimed_names_.extract(host_name(asked.vhost, asked.name)).mapped());
+    if (may_make) waiting = std::move(claimed_names_.extract(host_name(asked.vhost, asked.name)).mapped());
     // A local queue is not made when its session or its node has gone.
-    if (!answer || (claims && answer->error == QueueErrc::unknown_queue))
+    if (!answer || (may_make && answer->error == QueueErrc::unknown_queue))
       held->deliver({host_is_gone(), {}, {}, 0, 0});
     else
       declared(declaration, *answer, std::move(*held));

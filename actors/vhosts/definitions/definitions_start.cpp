@@ -22,7 +22,7 @@ constexpr std::int64_t kLongestPartUs = 5000;
 }  // namespace
 
 /// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host or a
-/// stand-in fails only when its node ends, and nothing is restored then: the bindings of its queues would be dropped as
+/// proxy fails only when its node ends, and nothing is restored then: the bindings of its queues would be dropped as
 /// left over.
 void DefinitionsKeeper::find_queues() {
   const std::vector<QueueAccess> hosts = services_.shard_hosts();

@@ -265,7 +265,7 @@ struct DefineQueue {
   QueueConsumer session = {};                 ///< the connection that asks; an exclusive queue goes when it ends
   bool from_export = false;                   ///< a broker may have named it
   std::string owner = {};                     ///< Who declares it (usage::Owner::key).
-  std::optional<SessionAddress> remote = {};  ///< In place of `session`, if the request has come through a stand-in.
+  std::optional<SessionAddress> remote = {};  ///< In place of `session`, if the request has come through a proxy.
 };
 struct QueueDefined {
   Refusal refusal;

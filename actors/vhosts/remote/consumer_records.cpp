@@ -64,7 +64,8 @@ void ConsumerRecords::settle(const Settle& settlement, std::uint64_t stamp) {
   for (const Settle::Range& range : settlement.ranges) {
     const auto found = records_.find({settlement.session, range.queue, range.consumer});
     if (found == records_.end()) continue;
-    release(found->second, range, stamp);
+    // Nobody holds a message that was received.
+    range.settlement == Settlement::finish ? keep_settled(range, stamp) : release(found->second, range, stamp);
     erase_if_empty(found);
   }
 }
@@ -83,11 +84,23 @@ void ConsumerRecords::release(Record& record, const Settle::Range& range, std::u
     else
       at = held.erase(at);
     if (behind < held_end) at = held.emplace_hint(at, std::pair(range.priority, behind), held_end);
-    if (range.settlement != Settlement::acknowledge && range.settlement != Settlement::reject) continue;
-    settled_.emplace_back(
-        stamp, Settle::Range{range.queue, range.consumer, first, static_cast<std::uint32_t>(behind.value - first.value),
-                             range.priority, range.settlement});
+    using enum Settlement;
+    if (range.settlement != acknowledge && range.settlement != reject && range.settlement != receive) continue;
+    keep_settled({range.queue, range.consumer, first, static_cast<std::uint32_t>(behind.value - first.value),
+                  range.priority, range.settlement},
+                 stamp);
   }
+}
+
+void ConsumerRecords::keep_settled(const Settle::Range& range, std::uint64_t stamp) {
+  if (!settled_.empty()) {
+    auto& [its_stamp, last] = settled_.back();
+    if (its_stamp == stamp && last.queue == range.queue && last.priority == range.priority &&
+        last.settlement == range.settlement && last.first.value + last.count == range.first.value &&
+        last.count <= UINT32_MAX - range.count)
+      return void(last.count += range.count);
+  }
+  settled_.emplace_back(stamp, range);
 }
 
 void ConsumerRecords::forget_settled(std::uint64_t stamp) {

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What a stand-in knows of its sessions' consumers of replicated queues, so that it can resume them at a new leader.
+// What a proxy knows of its sessions' consumers of replicated queues, so that it can resume them at a new leader.
 #pragma once
 
 #include <deque>
@@ -11,7 +11,7 @@
 
 namespace braid::amqp {
 
-/// The leader would lose what is on its way to the stand-in when it fails, so `no_ack` means: acknowledged there.
+/// The leader would lose what is on its way to the proxy when it fails, so `no_ack` means: acknowledged there.
 inline StartConsuming with_acknowledgements(StartConsuming request) {
   if (std::exchange(request.no_ack, false) && !request.granted) request.prefetch = 0;
   return request;
@@ -28,10 +28,11 @@ class ConsumerRecords {
   /// Returns whether the consumer was started with `no_ack`.
   bool note_delivery(std::uint64_t session, const DeliverMessages& delivery);
   void hold(std::uint64_t session, QueueId queue, std::uint64_t consumer, const std::vector<MessageRun>& runs);
-  /// Acknowledgements and rejections are kept until `forget_settled` is called with a higher `stamp`.
+  /// All but returns to the queue are kept until `forget_settled` is called with a higher `stamp`.
   void settle(const Settle& settlement, std::uint64_t stamp);
   void forget_settled(std::uint64_t stamp);
   bool has_settled() const { return !settled_.empty(); }
+  std::size_t settled_ranges() const { return settled_.size(); }
   std::vector<Settle::Range> settled() const;
 
   struct Resumption {
@@ -51,6 +52,7 @@ class ConsumerRecords {
   using Records = std::map<std::tuple<std::uint64_t, QueueId, std::uint64_t>, Record>;
 
   void release(Record& record, const Settle::Range& range, std::uint64_t stamp);
+  void keep_settled(const Settle::Range& range, std::uint64_t stamp);
   void erase_if_empty(Records::iterator at);
 
   Records records_;

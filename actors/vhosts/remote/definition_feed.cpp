@@ -4,7 +4,7 @@
 #include <cassert>
 #include <map>
 
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 #include "model/portion.hpp"
@@ -22,8 +22,8 @@ class Feed final : public Pinned<DefinitionFeed::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::definition_reports,
-                           {std::bind_front(&Feed::accepts, this), std::bind_front(&Feed::take, this)});
+    calls::receive(*this, services_, kDefinitionReports, std::bind_front(&Feed::accepts, this),
+                   std::bind_front(&Feed::take, this));
     services_.cluster_interest.watch(guard([this] { end_fenced(); }), services_.shard_life.epoch());
     return {[this](const AwaitReports& request) {
               leader_ = request.leader;
@@ -49,18 +49,16 @@ class Feed final : public Pinned<DefinitionFeed::base> {
  private:
   struct Follower {
     NodeReport report;
-    std::optional<calls::StreamSender> updates;  ///< From the end of its report on, unless it is this node's.
+    std::optional<calls::Channel<DefinitionUpdate>>
+        updates;  ///< From the end of its report on, unless it is this node's.
     bool has_snapshot = false;
     std::uint64_t awaited = 0;  ///< The batch that it has yet to confirm.
   };
   using Changes = std::shared_ptr<const DefinitionChanges>;
 
-  bool is_over(const calls::StreamEnds& ends) const {
-    const auto& membership = services_.cluster_interest.membership();
-    return membership && membership->all.is_over({ends.peer, ends.peer_life});
-  }
-  bool accepts(const calls::StreamEnds& ends) const {
-    return leader_ && services_.runs_services() && services_.cluster_interest.membership() &&
+  bool is_over(const calls::ChannelEnds& ends) const { return calls::is_peer_over(services_, ends); }
+  bool accepts(const calls::ChannelEnds& ends) const {
+    return leader_ && services_.runs_services() && services_.cluster_interest.lives() &&
            ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && !is_over(ends);
   }
 
@@ -74,30 +72,29 @@ class Feed final : public Pinned<DefinitionFeed::base> {
     move_over(whole.bound_exchanges, part.bound_exchanges);
   }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& body) {
-    auto frame = calls::decode<FollowerFrame>(body);
-    if (!frame) return false;
+  bool take(const calls::ChannelEnds& from, FollowerFrame& frame) {
     if (!followers_.contains(from)) end_fenced();  // The queues of its former incarnation go first.
     Follower& follower = followers_[from];
-    if (reported_.pending()) append(follower.report, frame->part);
-    if (frame->is_last_part) {
+    if (reported_.pending()) append(follower.report, frame.part);
+    if (frame.is_last_part) {
       if (reattachment_) reattachment_->note_report({from.peer, from.peer_life}, 1);
       if (from.peer.value == services_.settings.node_id) return true;
-      follower.updates.emplace(*this, services_, calls::Kind::definition_updates, from);
+      follower.updates.emplace(services_, kDefinitionUpdates, from);
       // Those that report in time get the snapshot with which the store begins.
       if (!reported_.pending()) send(leader_, FollowerJoined{});
     }
-    if (frame->applied == follower.awaited) follower.awaited = 0;
+    if (frame.applied == follower.awaited) follower.awaited = 0;
     answer_if_seen();
     return true;
   }
 
   void await_reports() {
-    constexpr std::int64_t kLookAgainMs = 5;
-    if (reattachment_ && reattachment_->look(services_) != calls::Reattachment::Progress::all) {
-      await_timer_ = after(kLookAgainMs, [this] { await_reports(); });
-      return;
-    }
+    if (!reattachment_) return deliver_reports();
+    wait_until([this] { return reattachment_->look(services_) == calls::Reattachment::Progress::all; },
+               [this] { deliver_reports(); });
+  }
+
+  void deliver_reports() {
     end_fenced();
     NodeReport whole;
     for (auto& [ends, follower] : followers_) append(whole, follower.report);
@@ -107,7 +104,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   void spread(const DefinitionsChanged& changed) {
     assert(!reported_.pending() && "nothing is decided before the followers have reported");
     has_changes_ = ++batch_ > 1 && changed.changes && !changed.changes->empty();
-    std::vector<calls::StreamEnds> following, joining;
+    std::vector<calls::ChannelEnds> following, joining;
     for (auto& [ends, follower] : followers_) {
       if (!follower.updates || (!follower.has_snapshot && !changed.snapshot)) continue;
       (std::exchange(follower.has_snapshot, true) ? following : joining).push_back(ends);
@@ -118,14 +115,14 @@ class Feed final : public Pinned<DefinitionFeed::base> {
     answer_if_seen();
   }
 
-  void send_from(std::size_t first, const Changes& changes, const std::vector<calls::StreamEnds>& to,
+  void send_from(std::size_t first, const Changes& changes, const std::vector<calls::ChannelEnds>& to,
                  std::uint64_t batch) {
     constexpr std::size_t kChangesInFrame = 256;
     const std::size_t end = std::min(changes->size(), first + portion(kChangesInFrame));
-    const cluster::CallBody frame = calls::encode(DefinitionUpdate{
+    const DefinitionUpdate frame{
         {changes->begin() + static_cast<std::ptrdiff_t>(first), changes->begin() + static_cast<std::ptrdiff_t>(end)},
-        end == changes->size() ? batch : 0});
-    for (const calls::StreamEnds& ends : to)
+        end == changes->size() ? batch : 0};
+    for (const calls::ChannelEnds& ends : to)
       if (const auto follower = followers_.find(ends); follower != followers_.end())
         follower->second.updates->send(frame);
     if (end < changes->size()) loop().post(guard([=, this] { send_from(end, changes, to, batch); }));
@@ -148,9 +145,8 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   VhostServices& services_;
   const std::shared_ptr<calls::Reattachment> reattachment_;
   DefinitionsLeader leader_;
-  std::map<calls::StreamEnds, Follower> followers_;
+  std::map<calls::ChannelEnds, Follower> followers_;
   Promise<NodeReport> reported_;
-  Timer await_timer_;
   std::uint64_t batch_ = 0;
   bool has_changes_ = false;       ///< The last batch has, and is not the one with which the store begins.
   Promise<DefinitionsSeen> seen_;  ///< The store has one batch under way at a time.

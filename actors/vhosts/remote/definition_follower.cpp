@@ -6,7 +6,7 @@
 #include "actors/vhosts/dead_letters/router.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
-#include "actors/vhosts/remote/request_link.hpp"
+#include "actors/vhosts/remote/frames.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 #include "model/portion.hpp"
 #include "model/usage/ledger.hpp"
@@ -28,16 +28,17 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::definition_updates,
-                           {[this](const calls::StreamEnds& ends) { return stream_ && stream_->ends() == ends; },
-                            [this](const calls::StreamEnds&, const cluster::CallBody& frame) { return take(frame); }});
+    calls::receive(
+        *this, services_, kDefinitionUpdates,
+        [this](const calls::ChannelEnds& ends) { return channel_ && channel_->ends() == ends; },
+        [this](const calls::ChannelEnds&, DefinitionUpdate& update) { return take(update); });
     listen_to(services_.local_queues, listeners_.front());
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     follow_cluster();
     return {[](const Wake&) {}};
   }
   void on_exit() override {
-    stream_.reset();
+    channel_.reset();
     Pinned::on_exit();
   }
 
@@ -52,22 +53,22 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
     // On a single node the store of definitions does this.
     if (services_.is_replicated() && !std::exchange(is_listening_, true))
       for (std::size_t i = 0; i < listeners_.size(); ++i) listen_to(services_.queues[i], listeners_[i]);
-    const std::uint64_t own = services_.cluster_interest.own_incarnation();
+    const std::uint64_t own = services_.cluster_interest.own_life();
     // The other nodes have taken its local queues for gone.
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
       send(services_.local_queues, DeleteQueuesNamed{});
     if (services_.shard_life.is_here()) memory_.set(0);
     const auto ends = calls::find_ends_to_services(services_, kDefinitionShard);
-    if (ends == (stream_ ? std::optional(stream_->ends()) : std::nullopt)) return;
-    ++stream_number_;
-    stream_.reset();
+    if (ends == (channel_ ? std::optional(channel_->ends()) : std::nullopt)) return;
+    ++channel_number_;
+    channel_.reset();
     updates_.clear();
     if (!ends) return;
-    stream_.emplace(*this, services_, calls::Kind::definition_reports, *ends);
+    channel_.emplace(services_, kDefinitionReports, *ends);
     ask(
         this, services_.local_queues, DescribeQueues{},
-        [this, stream = stream_number_](const QueuesDescribed& described) {
-          if (stream == stream_number_) report(described);
+        [this, channel = channel_number_](const QueuesDescribed& described) {
+          if (channel == channel_number_) report(described);
         },
         [](const caf::error&) {});
   }
@@ -83,23 +84,20 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
       FollowerFrame frame;
       for (auto& each : whole.*member) {
         (frame.part.*member).push_back(std::move(each));
-        if ((frame.part.*member).size() == portion(kReportedInFrame))
-          stream_->send(calls::encode(std::exchange(frame, {})));
+        if ((frame.part.*member).size() == portion(kReportedInFrame)) channel_->send(std::exchange(frame, {}));
       }
-      if (!(frame.part.*member).empty()) stream_->send(calls::encode(frame));
+      if (!(frame.part.*member).empty()) channel_->send(frame);
     };
     send_all(&NodeReport::queues);
     send_all(&NodeReport::exchanges);
     send_all(&NodeReport::bindings);
     send_all(&NodeReport::bound_exchanges);
-    stream_->send(calls::encode(FollowerFrame{.is_last_part = true}));
+    channel_->send(FollowerFrame{.is_last_part = true});
   }
 
-  bool take(const cluster::CallBody& frame) {
-    auto update = calls::decode<DefinitionUpdate>(frame);
-    if (!update || !std::ranges::all_of(update->changes, [this](DefinitionChange& each) { return adapt(each); }))
-      return false;
-    updates_.push_back(*std::move(update));
+  bool take(DefinitionUpdate& update) {
+    if (!std::ranges::all_of(update.changes, [this](DefinitionChange& each) { return adapt(each); })) return false;
+    updates_.push_back(std::move(update));
     apply_next();
     return true;
   }
@@ -139,9 +137,9 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
         !update.changes.empty() && std::holds_alternative<FinishReplacement>(update.changes.back().what);
     const DefinitionsChanged changed{std::make_shared<const DefinitionChanges>(
         std::make_move_iterator(update.changes.begin()), std::make_move_iterator(update.changes.end()))};
-    const auto applied = [this, replaces, batch = update.batch, stream = stream_number_](const DefinitionsSeen&) {
+    const auto applied = [this, replaces, batch = update.batch, channel = channel_number_](const DefinitionsSeen&) {
       if (--applying_ > 0) return;
-      if (stream == stream_number_ && batch != 0) confirm(batch, replaces);
+      if (channel == channel_number_ && batch != 0) confirm(batch, replaces);
       apply_next();
     };
     applying_ = replicas_.size();
@@ -149,7 +147,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
   }
 
   void confirm(std::uint64_t batch, bool was_snapshot) {
-    stream_->send(calls::encode(FollowerFrame{.applied = batch}));
+    channel_->send(FollowerFrame{.applied = batch});
     std::size_t bytes = 0;
     services_.amqp.for_each([&](const VhostView& view) { bytes += view.memory_bytes(); });
     memory_.set(bytes * services_.loops);
@@ -169,8 +167,8 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
   const std::vector<QueueListener> listeners_;     ///< By loop.
   bool is_listening_ = false;
   std::uint64_t incarnation_ = 0;
-  std::optional<calls::StreamSender> stream_;
-  std::uint64_t stream_number_ = 0;
+  std::optional<calls::Channel<FollowerFrame>> channel_;
+  std::uint64_t channel_number_ = 0;
   std::vector<std::pair<QueueId, std::string>> reported_;  ///< Local queues, until the snapshot has come.
   std::deque<DefinitionUpdate> updates_;
   std::size_t applying_ = 0;  ///< Loops that have yet to apply the current one.

@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 //
-// The service host's end of the stand-ins' requests for definitions, for one leader epoch.
+// The service host's end of the proxies' requests for definitions, for one leader epoch.
 #include <map>
 
-#include "actors/log/calls/stream.hpp"
+#include "actors/log/calls/channel.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/vhosts/remote/frames.hpp"
@@ -21,9 +21,8 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(
-        *this, services_, calls::Kind::definition_requests,
-        {std::bind_front(&DefinitionServer::accepts, this), std::bind_front(&DefinitionServer::take, this)});
+    calls::receive(*this, services_, kDefinitionRequests, std::bind_front(&DefinitionServer::accepts, this),
+                   std::bind_front(&DefinitionServer::take, this));
     const auto forget_fenced = [this] {
       std::erase_if(answers_, [this](const auto& it) { return is_over(it.first); });
     };
@@ -31,7 +30,7 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
     services_.shard_life.wait_in_drain_for(
         [this] {
           return open_requests_ == 0 &&
-                 std::ranges::all_of(answers_, [](const auto& each) { return each.second.is_idle(); });
+                 std::ranges::all_of(answers_, [](const auto& each) { return each.second.await_confirmation(); });
         },
         services_.shard_life.epoch());
     return {[](const Wake&) {}};
@@ -44,30 +43,24 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
  private:
   using Answer = std::function<void(QueueEvent::Body)>;
 
-  bool is_over(const calls::StreamEnds& ends) const {
-    const auto& membership = services_.cluster_interest.membership();
-    return membership && membership->all.is_over({ends.peer, ends.peer_life});
-  }
-  bool accepts(const calls::StreamEnds& ends) const {
-    return services_.runs_services() && !services_.shard_life.is_draining() &&
-           services_.cluster_interest.membership() &&
+  bool is_over(const calls::ChannelEnds& ends) const { return calls::is_peer_over(services_, ends); }
+  bool accepts(const calls::ChannelEnds& ends) const {
+    return services_.runs_services() && !services_.shard_life.is_draining() && services_.cluster_interest.lives() &&
            ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && !is_over(ends);
   }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
-    auto request = calls::decode<QueueRequest>(frame);
-    if (!request) return false;
+  bool take(const calls::ChannelEnds& from, QueueRequest& request) {
     ++open_requests_;
-    const Answer answer = [this, from, number = request->number](QueueEvent::Body body) {
+    const Answer answer = [this, from, number = request.number](QueueEvent::Body body) {
       --open_requests_;
-      const bool is_leaving = services_.health->is_stopping() || services_.shard_life.is_draining();
+      const bool is_leaving =
+          services_.is_replicated() && (services_.health->is_stopping() || services_.shard_life.is_draining());
       if (is_over(from) || !services_.runs_services() || (is_leaving && reports_failure(body))) return;
-      answers_.try_emplace(from, *this, services_, calls::Kind::definition_events, from)
-          .first->second.send(calls::encode(QueueEvent{0, number, std::move(body)}));
+      answers_.try_emplace(from, services_, kDefinitionEvents, from).first->second.send({0, number, std::move(body)});
     };
-    if (auto* queue = std::get_if<DefineQueue>(&request->body))
-      queue->remote = SessionAddress{from.peer, request->session};
-    std::visit([&](auto& body) { this->handle(body, answer); }, request->body);
+    if (auto* queue = std::get_if<DefineQueue>(&request.body))
+      queue->remote = SessionAddress{from.peer, request.session};
+    std::visit([&](auto& body) { this->handle(body, answer); }, request.body);
     return true;
   }
 
@@ -116,7 +109,7 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
   // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   VhostServices& services_;
-  std::map<calls::StreamEnds, calls::StreamSender> answers_;
+  std::map<calls::ChannelEnds, calls::Channel<QueueEvent>> answers_;
   std::size_t open_requests_ = 0;
 };
 

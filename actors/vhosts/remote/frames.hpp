@@ -5,16 +5,17 @@
 
 #include <variant>
 
+#include "actors/log/calls/channel.hpp"
 #include "actors/vhosts/definitions/followers.hpp"
-#include "actors/vhosts/remote/stand_in.hpp"
+#include "actors/vhosts/remote/proxy.hpp"
 
 namespace braid::amqp {
 
-// -- between a stand-in and a server of queues ------------------------------------------------------------------------
+// -- between a proxy and a server of queues ------------------------------------------------------------------------
 
-/// The first frame of a stream to a node. That then says which shards it serves.
+/// The first frame of a channel to a node. That then says which shards it serves.
 struct Greeting {};
-/// The stand-in uses this node for the shard from now on. The frames of its resumption follow.
+/// The proxy uses this node for the shard from now on. The frames of its resumption follow.
 struct AttachShard {
   std::uint64_t opening = 0;  ///< As in ShardOpened.
 };
@@ -28,7 +29,7 @@ struct ResumeSettlements {
 };
 /// The shard's requests before this frame may have reached a former leader.
 struct SessionsResumed {
-  std::uint32_t stand_ins = 1;  ///< Its node has so many.
+  std::uint32_t proxies = 1;  ///< Its node has so many.
 };
 struct EndSession {};
 /// It is answered when the hosts have all earlier requests for the shard.
@@ -57,6 +58,9 @@ struct QueueRequest {
   std::vector<ShardId> shards = {};
   /// Unless it is 0, the store of definitions of this epoch has decided it. It is refused when a later one is known.
   LeaderEpoch decided_in{0};
+  /// These stay with the proxy. For the publish of a client's connection they are its session, and when it came.
+  std::uint64_t publisher = 0;
+  std::int64_t since_ms = 0;
 };
 
 struct RequestFailed {
@@ -72,7 +76,7 @@ struct ShardOpened {
   LeaderEpoch epoch{0};
   std::uint64_t opening = 0;  ///< A node may load a shard twice in one epoch.
 };
-/// All nodes have attached to the shard, and this stand-in's earlier requests have been begun.
+/// All nodes have attached to the shard, and this proxy's earlier requests have been begun.
 struct ShardReady {};
 
 struct QueueEvent {
@@ -84,7 +88,13 @@ struct QueueEvent {
   std::uint64_t number = 0;  ///< Of the request that it answers.
   Body body = {};
   std::vector<ShardId> shards = {};  ///< It holds for these only. The others of its request have moved.
+  bool is_partial = false;           ///< The proxy sets it if other shards have yet to answer.
 };
+
+inline constexpr calls::ChannelKind<QueueRequest> kQueueRequests{calls::Traffic::queue_requests},
+    kDefinitionRequests{calls::Traffic::definition_requests};
+inline constexpr calls::ChannelKind<QueueEvent> kQueueEvents{calls::Traffic::queue_events},
+    kDefinitionEvents{calls::Traffic::definition_events};
 
 /// A node that stops or drains fails requests that its successor will carry out.
 inline bool reports_failure(const QueueEvent::Body& body) {
@@ -109,7 +119,7 @@ inline void merge(Published& whole, const Published& part) {
 
 // -- between a follower of definitions and the feed -------------------------------------------------------------------
 
-/// A follower's stream begins with the parts of its report. Then it confirms updates.
+/// A follower's channel begins with the parts of its report. Then it confirms updates.
 struct FollowerFrame {
   NodeReport part = {};
   bool is_last_part = false;
@@ -119,5 +129,8 @@ struct DefinitionUpdate {
   std::vector<DefinitionChange> changes;
   std::uint64_t batch = 0;  ///< It is 0 unless this is the batch's last frame.
 };
+
+inline constexpr calls::ChannelKind<FollowerFrame> kDefinitionReports{calls::Traffic::definition_reports};
+inline constexpr calls::ChannelKind<DefinitionUpdate> kDefinitionUpdates{calls::Traffic::definition_updates};
 
 }  // namespace braid::amqp

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A peek's reservation is a pointer, which another node cannot watch. So the stand-in watches it, and reports its end.
+// A peek's reservation is a pointer, which another node cannot watch. So the proxy watches it, and reports its end.
 #pragma once
 
 #include <functional>
@@ -21,14 +21,12 @@ class PeekReservations {
   }
 
  private:
-  static constexpr std::int64_t kLookEveryMs = 5;
-
   void watch(QueueId queue) {
-    actor_.loop().after(kLookEveryMs, actor_.guard([this, queue] {
-      if (!by_queue_.at(queue).expired()) return watch(queue);
-      by_queue_.erase(queue);
-      ended_(queue);
-    }));
+    actor_.wait_until([this, queue] { return by_queue_.at(queue).expired(); },
+                      [this, queue] {
+                        by_queue_.erase(queue);
+                        ended_(queue);
+                      });
   }
 
   PinnedBase& actor_;

@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 //
-// Accepts the streams of stand-ins, tells them which shards this node serves, and ends the sessions of a fenced node.
+// Accepts the channels of proxies, tells them which shards this node serves, and ends the sessions of a fenced node.
 #include <set>
 
-#include "actors/vhosts/remote/served_stand_in.hpp"
+#include "actors/vhosts/remote/served_proxy.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 #include "runtime/rounds.hpp"
 
@@ -11,45 +11,50 @@ namespace braid::amqp {
 
 namespace {
 
-class Server final : public Pinned<QueueServer::base> {
+class Server final : public Pinned<QueueServer::extend_with<QueueConsumer>::base> {
  public:
   Server(caf::actor_config& config, Loop& loop, VhostServices& services) : Pinned(config, loop), services_(services) {}
   const char* name() const override { return "queue-server"; }
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::queue_requests,
-                           {std::bind_front(&Server::accepts, this), std::bind_front(&Server::take, this)});
+    calls::receive(*this, services_, kQueueRequests, std::bind_front(&Server::accepts, this),
+                   std::bind_front(&Server::take, this));
     services_.cluster_interest.watch(guard([this] { end_fenced(); }));
-    return {[this](const ShardChanged& changed) { follow(changed.shard); }};
+    return {[this](const ShardChanged& changed) { follow(changed.shard); },
+            [this](DeliverMessages& delivery) { pass_on(std::move(delivery)); },
+            [this](const ConsumerCancelled& cancelled) { pass_on(cancelled); }};
   }
   void on_exit() override {
-    for (const auto& [ends, served] : std::exchange(stand_ins_, {})) served->close();
+    for (const auto& [ends, served] : std::exchange(proxies_, {})) served->close();
     for (const auto& served : std::exchange(closing_, {})) served->close();
     Pinned::on_exit();
   }
 
  private:
-  static constexpr std::int64_t kMaintainEveryMs = 250, kLookAtAnswersMs = 1, kCloseAfterMs = 1000;
+  static constexpr std::int64_t kMaintainEveryMs = 250, kCloseAfterMs = 1000;
 
-  bool is_own_life(const calls::StreamEnds& ends) const {
-    return ends.own_life == services_.cluster_interest.own_incarnation();
+  bool is_own_life(const calls::ChannelEnds& ends) const {
+    return ends.own_life == services_.cluster_interest.own_life();
   }
-  bool accepts(const calls::StreamEnds& ends) const {
-    const auto& membership = services_.cluster_interest.membership();
-    return membership && is_own_life(ends) && !membership->all.is_over({ends.peer, ends.peer_life});
+  bool accepts(const calls::ChannelEnds& ends) const { return calls::are_both_alive(services_, ends); }
+
+  template <class Event>
+  void pass_on(Event event) {
+    const auto found = proxied_.find(event.session);
+    if (found == proxied_.end()) return;
+    const QueueId queue = event.queue;
+    found->second.first->tell_session(found->second.second, queue, std::move(event));
   }
 
-  bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
-    auto request = calls::decode<QueueRequest>(frame);
-    if (!request) return false;
-    auto& served = stand_ins_[from];
+  bool take(const calls::ChannelEnds& from, QueueRequest& request) {
+    auto& served = proxies_[from];
     if (!served) {
-      served = std::make_shared<ServedStandIn>(*this, services_, from);
+      served = std::make_shared<ServedProxy>(*this, services_, proxied_, from);
       for (const auto& [id, shard] : shards_) served->follow(shard);
       if (!timer_.running()) maintain();
     }
-    served->take(*std::move(request));
+    served->take(std::move(request));
     return true;
   }
 
@@ -59,7 +64,7 @@ class Server final : public Pinned<QueueServer::base> {
       shards_[id] = shard;
     else if (const auto known = shards_.find(id); known != shards_.end() && known->second == shard)
       shards_.erase(known);
-    for (const auto& [ends, served] : stand_ins_) served->follow(shard);
+    for (const auto& [ends, served] : proxies_) served->follow(shard);
     if (!timer_.running()) maintain();
     if (shard->takes_requests || shard->epoch->has_ended()) return;
     // Several messages may find it so, and only the first counts.
@@ -67,37 +72,35 @@ class Server final : public Pinned<QueueServer::base> {
     if (finishing_.insert(shard).second) await_answers(shard);
   }
 
-  /// It looks later, when the agents have passed on the deliveries that the host has sent before.
   void await_answers(const std::shared_ptr<OpenShard>& shard) {
-    loop().after(kLookAtAnswersMs, guard([this, shard] {
-                   if (shard->epoch->has_ended()) return;
-                   const auto is_done = [&](const auto& each) {
-                     return each.second->has_told_all(shard->epoch->shard);
-                   };
-                   std::ranges::all_of(stand_ins_, is_done) ? void(--shard->busy_servers) : await_answers(shard);
-                 }));
+    const auto has_told_all = [this, shard] {
+      bool is_done = true;
+      for (const auto& [ends, served] : proxies_) is_done &= served->has_told_all(shard->epoch->shard);
+      return is_done || shard->epoch->has_ended();
+    };
+    wait_until(has_told_all, [shard] { --shard->busy_servers; });
   }
 
   void maintain() {
-    for (const auto& [ends, served] : stand_ins_) served->maintain(!shards_.empty());
-    if (!shards_.empty() && !stand_ins_.empty())
+    for (const auto& [ends, served] : proxies_) served->maintain(!shards_.empty());
+    if (!shards_.empty() && !proxies_.empty())
       timer_ = after(until_next_round(loop(), kMaintainEveryMs), [this] { maintain(); });
   }
 
   void end_fenced() {
-    for (auto at = stand_ins_.begin(); at != stand_ins_.end();) {
+    for (auto at = proxies_.begin(); at != proxies_.end();) {
       const auto& [ends, served] = *at;
       if (accepts(ends)) {
         ++at;
         continue;
       }
       is_own_life(ends) ? served->close() : close_later(served);
-      at = stand_ins_.erase(at);
+      at = proxies_.erase(at);
     }
   }
 
   /// This node was fenced, and gives up its shards. Before that their queues must not find their consumers gone.
-  void close_later(const std::shared_ptr<ServedStandIn>& served) {
+  void close_later(const std::shared_ptr<ServedProxy>& served) {
     served->fall_silent();
     closing_.push_back(served);
     loop().after(kCloseAfterMs, guard([this] {
@@ -109,8 +112,9 @@ class Server final : public Pinned<QueueServer::base> {
   VhostServices& services_;
   std::map<ShardId, std::shared_ptr<OpenShard>> shards_;
   std::set<std::shared_ptr<OpenShard>> finishing_;
-  std::map<calls::StreamEnds, std::shared_ptr<ServedStandIn>> stand_ins_;
-  std::deque<std::shared_ptr<ServedStandIn>> closing_;
+  std::map<calls::ChannelEnds, std::shared_ptr<ServedProxy>> proxies_;
+  ProxiedSessions proxied_;
+  std::deque<std::shared_ptr<ServedProxy>> closing_;
   Timer timer_;
 };
 

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Opens the shards of one loop to the stand-ins of all nodes when their queues are loaded, and closes them again.
+// Opens the shards of one loop to the proxies of all nodes when their queues are loaded, and closes them again.
 #include <map>
 #include <set>
 
@@ -28,7 +28,7 @@ class ShardOpener final : public Pinned<WakeTarget::base> {
 
  private:
   using OpenShardRef = std::shared_ptr<OpenShard>;
-  static constexpr std::int64_t kLookAgainMs = 2, kCompareAfterMs = 250;
+  static constexpr std::int64_t kCompareAfterMs = 250;
 
   const QueueHost& host() const { return services_.queues[loop().index().value]; }
 
@@ -52,21 +52,15 @@ class ShardOpener final : public Pinned<WakeTarget::base> {
 
   void open(const OpenShardRef& shard, ShardLife& life) {
     life.wait_in_drain_for([shard] { return shard->busy_servers == 0; }, life.epoch());
-    // A node that is alone has had no leader before it, and its consumers need no resumption when it grows.
-    shard->is_ready = !services_.is_replicated();
+    // A node that has started alone has had no leader before it.
+    shard->is_ready = shard->epoch->is_initial && !services_.is_replicated();
     tell_servers(shard);
     if (shard->is_ready) return;
-    awaited_.push_back(shard);
-    if (!await_timer_.running()) await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
-  }
-
-  void await_nodes() {
-    std::erase_if(awaited_, [this](const OpenShardRef& shard) {
-      if (shard->epoch->is_over()) return true;
-      if (shard->reattachment.look(services_) != calls::Reattachment::Progress::all) return false;
-      return resume_deliveries(shard), true;
-    });
-    if (!awaited_.empty()) await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
+    const auto have_all_resumed = [this, shard] {
+      return shard->epoch->is_over() || shard->epoch->is_initial ||
+             shard->reattachment.look(services_) == calls::Reattachment::Progress::all;
+    };
+    wait_until(have_all_resumed, [this, shard] { shard->epoch->is_over() ? void() : resume_deliveries(shard); });
   }
 
   void resume_deliveries(const OpenShardRef& shard) {
@@ -119,7 +113,7 @@ class ShardOpener final : public Pinned<WakeTarget::base> {
       const std::set<QueueId> missing(unknown.begin(), unknown.end());
       each_queue([&](const VhostView& view, std::string_view its_name, QueueId queue) {
         if (missing.contains(queue) && served.contains(shard_of(queue)))
-          send(services_.queue_stand_in, QueueGone{queue, host_name(view.name(), its_name)});
+          send(services_.queue_proxy, QueueGone{queue, host_name(view.name(), its_name)});
       });
     };
     ask(this, host(), SyncSettlements{}, synced, [](const caf::error&) {});
@@ -139,9 +133,8 @@ class ShardOpener final : public Pinned<WakeTarget::base> {
   const std::vector<QueueServer> servers_;
   std::map<ShardId, OpenShardRef> open_;
   std::uint64_t last_opening_ = 0;
-  std::vector<OpenShardRef> awaited_;
   std::set<ShardId> uncompared_;
-  Timer await_timer_, compare_timer_;
+  Timer compare_timer_;
 };
 
 }  // namespace

@@ -11,15 +11,13 @@ bool ShardRequests::leads_any(NodeId node) const {
 }
 
 bool ShardRequests::has_open_requests(ShardId shard) const {
-  return std::ranges::any_of(
-      open_, [shard](const auto& each) { return std::ranges::binary_search(each.second.request.shards, shard); });
+  return std::ranges::any_of(pending_.all(), [shard](const auto& each) {
+    return std::ranges::binary_search(each.second.request.shards, shard);
+  });
 }
 
-void ShardRequests::request(QueueRequest request, Answer answer, ClientPublish publish) {
-  const std::uint64_t number = request.number;
-  const QueueRequest& whole =
-      open_.emplace_hint(open_.end(), number, OpenRequest{std::move(request), std::move(answer), publish})
-          ->second.request;
+void ShardRequests::request(QueueRequest request, Pending::Answer answer) {
+  const QueueRequest& whole = pending_.add(std::move(request), std::move(answer));
   const Leader& first = leader_of(whole.shards.front());
   const auto goes_with_first = [&](ShardId shard) {
     return leader_of(shard).is_ready && leader_of(shard).node == first.node;
@@ -50,7 +48,7 @@ void ShardRequests::send_part(const QueueRequest& whole, const std::vector<Shard
     if (auto* publish = std::get_if<PublishToQueues>(&part.body))
       std::erase_if(publish->queues,
                     [&](QueueId queue) { return !std::ranges::binary_search(shards, shard_of(queue)); });
-    frame = send_(node, part);
+    frame = send_(node, std::move(part));
   }
   for (const ShardId shard : shards) leaders_[shard.value].last_frame = frame;
 }
@@ -61,9 +59,9 @@ void ShardRequests::tell(ShardId shard, std::uint64_t session, QueueRequest::Bod
 }
 
 bool ShardRequests::take_answer(NodeId from, QueueEvent& event) {
-  const auto found = open_.find(event.number);
-  if (found == open_.end()) return true;
-  QueueRequest& request = found->second.request;
+  Pending::Entry* const found = pending_.find(event.number);
+  if (!found) return true;
+  QueueRequest& request = found->request;
   std::erase_if(event.shards, [&](ShardId shard) {
     return !std::ranges::binary_search(request.shards, shard) || leader_of(shard).node != from;
   });
@@ -72,10 +70,11 @@ bool ShardRequests::take_answer(NodeId from, QueueEvent& event) {
   const auto is_answered = [&](ShardId shard) { return std::ranges::binary_search(event.shards, shard); };
   for (const ShardId shard : event.shards) progress_[shard.value].has_answered = true;
   std::erase_if(request.shards, is_answered);
-  if (request.shards.empty()) return open_.extract(found).mapped().answer(event, true);
+  if (request.shards.empty()) return pending_.finish(event);
   if (auto* publish = std::get_if<PublishToQueues>(&request.body))
     std::erase_if(publish->queues, [&](QueueId queue) { return is_answered(shard_of(queue)); });
-  return found->second.answer(event, false);
+  event.is_partial = true;
+  return found->answer(event);
 }
 
 bool ShardRequests::attach(ShardId shard, NodeId node, const ShardOpened& opened) {
@@ -87,7 +86,7 @@ bool ShardRequests::attach(ShardId shard, NodeId node, const ShardOpened& opened
 }
 
 void ShardRequests::resend(const std::set<ShardId>& shards) {
-  for (const auto& [number, open] : open_)
+  for (const auto& [number, open] : pending_.all())
     for (const ShardId shard : open.request.shards)
       if (shards.contains(shard)) send_part(open.request, {shard});
 }
@@ -98,12 +97,9 @@ void ShardRequests::detach_from(NodeId node) {
 }
 
 void ShardRequests::fail_if(const std::function<bool(const QueueRequest&)>& fails) {
-  std::vector<OpenRequest> failed;
-  for (auto at = open_.begin(); at != open_.end();)
-    fails(at->second.request) ? failed.push_back(std::move(open_.extract(at++).mapped())) : void(++at);
-  for (OpenRequest& each : failed) {
+  for (Pending::Entry& each : pending_.extract_if(fails)) {
     QueueEvent event{0, each.request.number, RequestFailed{}, each.request.shards};
-    each.answer(event, true);
+    each.answer(event);
   }
 }
 
@@ -114,23 +110,23 @@ std::map<std::uint64_t, std::uint64_t> ShardRequests::refuse_stalled(calls::Stal
   stalls.begin_pass();
   std::set<std::uint64_t> refused;
   std::map<std::uint64_t, std::uint64_t> waiting_bytes;
-  for (const auto& [number, open] : open_) {
-    if (open.publish.session == 0) continue;
-    const auto is_stalled = [&, since_ms = open.publish.since_ms](ShardId shard) {
+  for (const auto& [number, open] : pending_.all()) {
+    if (open.request.publisher == 0) continue;
+    const auto is_stalled = [&, since_ms = open.request.since_ms](ShardId shard) {
       return stalls.is_stalled(shard, std::max(since_ms, progress_[shard.value].answered_ms));
     };
     const std::uint64_t bytes = std::get<PublishToQueues>(open.request.body).batch.size();
-    if (std::ranges::all_of(open.request.shards, is_stalled) && stalls.must_refuse(open.publish.session, bytes))
+    if (std::ranges::all_of(open.request.shards, is_stalled) && stalls.must_refuse(open.request.publisher, bytes))
       refused.insert(number);
     else
-      waiting_bytes[open.publish.session] += bytes + calls::StalledPublishes::kBytesBesideBatch;
+      waiting_bytes[open.request.publisher] += bytes + calls::StalledPublishes::kBytesBesideBatch;
   }
   if (!refused.empty()) fail_if([&](const QueueRequest& each) { return refused.contains(each.number); });
   return waiting_bytes;
 }
 
 void ShardRequests::forget_requests_of(std::uint64_t session) {
-  std::erase_if(open_, [session](const auto& each) { return each.second.request.session == session; });
+  pending_.extract_if([session](const QueueRequest& each) { return each.session == session; });
 }
 
 }  // namespace braid::amqp

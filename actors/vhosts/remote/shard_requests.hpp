@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A stand-in's requests to replicated queues, and the leader to which it has attached each shard. A request stays open
+// A proxy's requests to replicated queues, and the leader to which it has attached each shard. A request stays open
 // until each of its shards has answered, and is sent again to every new leader of one that has not.
 #pragma once
 
@@ -9,23 +9,17 @@
 #include <set>
 #include <vector>
 
+#include "actors/log/calls/pending_requests.hpp"
 #include "actors/log/calls/stalled_publishes.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 
 namespace braid::amqp {
 
-/// Marks a request as the publish of a client's connection, unless the session is 0.
-struct ClientPublish {
-  std::uint64_t session = 0;
-  std::int64_t since_ms = 0;
-};
-
 class ShardRequests {
  public:
-  /// Sends a frame to a node, and returns its number in that stream.
-  using Send = std::function<std::uint64_t(NodeId, const QueueRequest&)>;
-  /// It is called for each part of the answer, and returns false if the body is of the wrong kind.
-  using Answer = std::function<bool(QueueEvent&, bool is_last)>;
+  /// Sends a frame to a node, and returns its number in that channel.
+  using Send = std::function<std::uint64_t(NodeId, QueueRequest)>;
+  using Pending = calls::PendingRequests<QueueRequest, QueueEvent>;
   struct Leader {
     std::optional<NodeId> node = {};
     LeaderEpoch epoch{0};
@@ -38,9 +32,11 @@ class ShardRequests {
   bool has(ShardId shard) const { return shard.value < leaders_.size(); }
   const Leader& leader_of(ShardId shard) const { return leaders_[shard.value]; }
   bool leads_any(NodeId node) const;
+  bool empty() const { return pending_.empty(); }
   bool has_open_requests(ShardId shard) const;
 
-  void request(QueueRequest request, Answer answer, ClientPublish publish = {});
+  /// `answer` is called for each part of the answer.
+  void request(QueueRequest request, Pending::Answer answer);
   /// The frame is dropped while the shard has no leader.
   void tell(ShardId shard, std::uint64_t session, QueueRequest::Body body);
   /// It ignores what a former leader says.
@@ -50,7 +46,7 @@ class ShardRequests {
   bool attach(ShardId shard, NodeId node, const ShardOpened& opened);
   void resend(const std::set<ShardId>& shards);
   void note_ready(ShardId shard) { leaders_[shard.value].is_ready = true; }
-  /// The stream to that node has ended.
+  /// The channel to that node has ended.
   void detach_from(NodeId node);
 
   void fail_if(const std::function<bool(const QueueRequest&)>& fails);
@@ -59,11 +55,6 @@ class ShardRequests {
   std::map<std::uint64_t, std::uint64_t> refuse_stalled(calls::StalledPublishes& stalls, std::int64_t now_ms);
 
  private:
-  struct OpenRequest {
-    QueueRequest request;  ///< It names the shards that have not answered.
-    Answer answer;
-    ClientPublish publish;
-  };
   struct Progress {
     bool has_answered = false;  ///< Since the last call of `refuse_stalled`.
     std::int64_t answered_ms = 0;
@@ -75,7 +66,7 @@ class ShardRequests {
   std::vector<Leader> leaders_;
   std::vector<Progress> progress_;
   const Send send_;
-  std::map<std::uint64_t, OpenRequest> open_;
+  Pending pending_;  ///< Each request names the shards that have not answered.
 };
 
 }  // namespace braid::amqp

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The actors that answer stand-ins, and that keep the definitions of all nodes equal.
+// The actors that answer proxies, and that keep the definitions of all nodes equal.
 #pragma once
 
 #include "actors/log/calls/reattachment.hpp"
@@ -10,7 +10,7 @@
 
 namespace braid::amqp {
 
-/// Its streams run on the loop of this shard.
+/// Its channels run on the loop of this shard.
 inline constexpr ShardId kDefinitionShard{0};
 
 // Every node has these. The first two are on each loop that has a shard, and `services` are by loop.

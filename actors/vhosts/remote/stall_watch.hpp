@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// While a stand-in's publishes wait for shards, this refuses those that have waited too long for the memory they take.
+// While a proxy's publishes wait for shards, this refuses those that have waited too long for the memory they take.
 #pragma once
 
 #include <functional>

@@ -141,7 +141,7 @@ BRAID_FIELDS(NodeReport, &S::queues, &S::exchanges, &S::bindings, &S::bound_exch
 // Frames.
 BRAID_FIELDS(ResumeSession, &S::consumers, &S::held);
 BRAID_FIELDS(ResumeSettlements, &S::ranges);
-BRAID_FIELDS(SessionsResumed, &S::stand_ins);
+BRAID_FIELDS(SessionsResumed, &S::proxies);
 BRAID_FIELDS(Greeting, );
 BRAID_FIELDS(AttachShard, &S::opening);
 BRAID_FIELDS(ReachShard, );

@@ -361,8 +361,9 @@ class Queues(HttpCase):
         channel.basic_publish("", "dead", "forged", pika.BasicProperties(delivery_mode=2, headers=forged))
         dead = self.get(self.DEAD + "messages")["messages"]
         self.assertEqual([each.get("death", {}).get("queue") for each in dead], [*"ababab", None])
-        self.assertEqual(self.admin("POST", self.DEAD + "redrive", {"dry_run": True}),
-                         {"moved": 6, "skipped": 1, "to": {"a": 3, "b": 3}, "more": False, "until": "0-7", "applied": False})
+        preview = self.admin("POST", self.DEAD + "redrive", {"dry_run": True})
+        self.assertRegex(preview.pop("until"), r"^\d+_0-7$")
+        self.assertEqual(preview, {"moved": 6, "skipped": 1, "to": {"a": 3, "b": 3}, "more": False, "applied": False})
         for moved in (1, 0):
             done = self.admin("POST", self.DEAD + "redrive", {"ids": [dead[3]["id"]]})
             self.assertEqual((done["moved"], done["skipped"]), (moved, 1 - moved))

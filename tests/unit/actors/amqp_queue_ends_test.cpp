@@ -125,7 +125,7 @@ struct LastLettersWorld : AmqpWorld {
     world.run_for(50);
     return reply;
   }
-  QueueHost host() { return services(0).queues[place.loop]; }
+  QueueAccess host() { return services(0).queue_host(place.loop); }
   bool is_at_host() { return !call<QueuesDescribed>(own(), host(), DescribeQueues{{place.queue}}).queues.empty(); }
 
   const std::shared_ptr<AmqpNoted> noted = std::make_shared<AmqpNoted>();

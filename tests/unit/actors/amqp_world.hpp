@@ -22,6 +22,7 @@
 #include "actors/routing/router.hpp"
 #include "actors/topic_bridge/bridge.hpp"
 #include "actors/topic_bridge/carrier.hpp"
+#include "actors/vhosts/dead_letters/router.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/message_record.hpp"
 #include "cluster/catalog_service.hpp"
@@ -281,7 +282,7 @@ class AmqpWorld {
       Settle settle;
       settle.session = consumer.id();
       settle.ranges.push_back({place->queue, 1, message.offset, 1, 0, settlement});
-      tell_from_outside(services(0).queues[place->loop], std::move(settle));
+      tell_from_outside(services(0).queue_host(place->loop), std::move(settle));
     }
   }
   bool wait(const std::function<bool()>& condition, std::int64_t at_most_ms = 30000) {
@@ -347,6 +348,9 @@ class AmqpWorld {
       each->set_routing(routers, {});
     }
     for (auto* each : all) each->delays = spawn_delays(*each);
+    const QueueHost local_queues = spawn_local_queue_host(*all.front());
+    for (auto* each : all) each->local_queues = local_queues;
+    tell_from_outside(local_queues, ListenToQueues{QueueOwner::amqp, amqp::spawn_dead_letter_router(*all.front())});
     if (!with_queues) {
       world.run_for(1000);
       for (const QueueHost& host : queues) caf::anon_send_exit(host, caf::exit_reason::user_shutdown);

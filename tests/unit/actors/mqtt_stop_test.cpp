@@ -32,10 +32,9 @@ TEST_CASE("a broker that stops sends away without a word who waits to be let in,
     REQUIRE(clients.back()->wait([&] { return services.metrics.mqtt_packets_received > packets; }));
   }
   world.world().on(world.machine().loop(0), [&] { services.sessions.end_all(); });
-  // What was begun for the first two has to be taken back.
-  REQUIRE(world.world().run_until([&] { return services.metrics.connections == 2; }, 30000));
-  hang_disk(world.machine(), false);
   REQUIRE(world.world().run_until([&] { return services.metrics.connections == 0; }, 30000));
+  // What was begun for the first two has to be taken back.
+  hang_disk(world.machine(), false);
 
   for (MqttSim* client : clients) {
     REQUIRE(client->wait([&] { return client->closed(); }));

@@ -75,8 +75,8 @@ TEST_CASE("the frozen wire forms stay, and new ones come with a new protocol ver
 
 TEST_CASE("a wire form is described by the names, types and numbers of its parts") {
   const FormLines current = current_forms();
-  for (const char* line : {"struct PushFrames 0: from_life=int", "struct PushFrames 3: frames=list<body>",
-                           "variant member::Note.1: member::LeaseGrant", "enum Kind::backup_request = 50",
+  for (const char* line : {"struct Segment 1: first=int", "struct Segment 4: frames=list<body>",
+                           "variant member::Note.1: member::LeaseGrant", "enum Kind::backup_request = 39",
                            "cluster.fbs table Frame 1: body: Body (required)", "cluster.fbs union Body 0: Hello"}) {
     CAPTURE(line);
     CHECK(current.contains(line));

@@ -28,7 +28,7 @@ Places places_in(const std::vector<Settle::Range>& ranges) {
 
 }  // namespace
 
-TEST_CASE("a stand-in knows what a consumer holds, and what it has finished") {
+TEST_CASE("a proxy knows what a consumer holds, and what it has finished") {
   std::mt19937 random(GENERATE(1u, 2u, 3u));
   ConsumerRecords records;
   records.start(kRecordedSession, {.queue = kRecordedQueue, .session = {}, .consumer = 1}, true);

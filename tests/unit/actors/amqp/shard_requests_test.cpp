@@ -25,8 +25,8 @@ struct ThreeShards {
     }
   }
   void ask_all() {
-    requests.request({0, 7, SyncSettlements{}, {kFirst, kSecond, kThird}}, [this](QueueEvent&, bool is_last) {
-      answers.push_back(is_last);
+    requests.request({0, 7, SyncSettlements{}, {kFirst, kSecond, kThird}}, [this](QueueEvent& event) {
+      answers.push_back(!event.is_partial);
       return true;
     });
   }

@@ -1,28 +1,28 @@
 // Braid, Apache-2.0.
 //
-// A shard's new leader takes over the sessions of a stand-in: their consumers, and the publishes that have had no
+// A shard's new leader takes over the sessions of a proxy: their consumers, and the publishes that have had no
 // answer.
 #include <cassert>
 #include <set>
 
-#include "actors/vhosts/remote/served_stand_in.hpp"
+#include "actors/vhosts/remote/served_proxy.hpp"
 #include "model/portion.hpp"
 
 namespace braid::amqp {
 
-bool ServedStandIn::take_resumption(const AttachmentRef& attachment, QueueRequest& request) {
+bool ServedProxy::take_resumption(const AttachmentRef& attachment, QueueRequest& request) {
   if (attachment->stage == Attachment::Stage::announced) {
     const auto* const attach = std::get_if<AttachShard>(&request.body);
     if (attach && attach->opening == attachment->shard->opening) attachment->stage = Attachment::Stage::resuming;
     return true;
   }
-  if (attachment->stand_ins) return false;
+  if (attachment->proxies) return false;
   if (auto* session = std::get_if<ResumeSession>(&request.body)) {
     resume(attachment, request.session, *session);
   } else if (auto* settled = std::get_if<ResumeSettlements>(&request.body)) {
-    restore(attachment, server_, {}, std::move(settled->ranges));
+    restore(attachment, 0, std::move(settled->ranges));
   } else if (const auto* report = std::get_if<SessionsResumed>(&request.body)) {
-    attachment->stand_ins = report->stand_ins;
+    attachment->proxies = report->proxies;
     find_resent_batches(attachment);
     finish_one(attachment);
   } else {
@@ -31,14 +31,15 @@ bool ServedStandIn::take_resumption(const AttachmentRef& attachment, QueueReques
   return true;
 }
 
-void ServedStandIn::resume(const AttachmentRef& attachment, std::uint64_t session, ResumeSession& request) {
-  const QueueConsumer agent = agent_of(session);
-  restore(attachment, asker_for(session), agent, std::move(request.held));
+void ServedProxy::resume(const AttachmentRef& attachment, std::uint64_t session, ResumeSession& request) {
+  const std::uint64_t number = enroll(session, host_of(attachment->id()));
+  restore(attachment, number, std::move(request.held));
   for (StartConsuming& consumer : request.consumers) {
-    consumer.session = agent;
+    consumer.session = server_handle();
+    consumer.proxied_as = number;
     ++attachment->resuming;
-    ask_from<ConsumeStarted>(
-        asker_for(session), host_of(attachment->id()), consumer,
+    ask_for<ConsumeStarted>(
+        host_of(attachment->id()), consumer,
         [this, attachment, session,
          cancelled = ConsumerCancelled{consumer.queue, consumer.consumer}](const ConsumeStarted* started) {
           if (!started) return;  // The host ends only with the node.
@@ -48,17 +49,19 @@ void ServedStandIn::resume(const AttachmentRef& attachment, std::uint64_t sessio
   }
 }
 
-void ServedStandIn::restore(const AttachmentRef& attachment, PinnedBase& asker, const QueueConsumer& session,
-                            std::vector<Settle::Range> ranges) {
+void ServedProxy::restore(const AttachmentRef& attachment, std::uint64_t proxied_as,
+                          std::vector<Settle::Range> ranges) {
   if (ranges.empty()) return;
   ++attachment->resuming;
-  ask_from<DeliveriesRestored>(asker, host_of(attachment->id()), RestoreDeliveries{session, std::move(ranges)},
-                               [this, attachment](const DeliveriesRestored* restored) {
-                                 if (restored) finish_one(attachment);
-                               });
+  ask_for<DeliveriesRestored>(
+      host_of(attachment->id()),
+      RestoreDeliveries{proxied_as != 0 ? server_handle() : QueueConsumer(), std::move(ranges), proxied_as},
+      [this, attachment](const DeliveriesRestored* restored) {
+        if (restored) finish_one(attachment);
+      });
 }
 
-void ServedStandIn::find_resent_batches(const AttachmentRef& attachment) {
+void ServedProxy::find_resent_batches(const AttachmentRef& attachment) {
   FindBatches wanted;
   std::set<QueueId> queues;
   std::set<std::string> delays;
@@ -79,24 +82,24 @@ void ServedStandIn::find_resent_batches(const AttachmentRef& attachment) {
   wanted.names.assign(delays.begin(), delays.end());
   wanted.retention = attachment->resent_retention = std::make_shared<char>();
   ++attachment->resuming;
-  ask_from<BatchesFound>(server_, host_of(attachment->id()), wanted, [this, attachment](const BatchesFound* found) {
+  ask_for<BatchesFound>(host_of(attachment->id()), wanted, [this, attachment](const BatchesFound* found) {
     if (!found) return;
     for (const BatchesFound::Copy& copy : found->copies) attachment->stored[copy.mark][copy.queue] = copy.messages;
     finish_one(attachment);
   });
 }
 
-void ServedStandIn::finish_one(const AttachmentRef& attachment) {
+void ServedProxy::finish_one(const AttachmentRef& attachment) {
   assert(attachment->stage == Attachment::Stage::resuming && attachment->resuming > 0 &&
-         "a stand-in resumes a shard once");
+         "a proxy resumes a shard once");
   if (--attachment->resuming > 0) return;
   attachment->stage = Attachment::Stage::resumed;
-  attachment->shard->reattachment.note_report(incarnation_, *attachment->stand_ins);
+  attachment->shard->reattachment.note_report(incarnation_, *attachment->proxies);
   end_waiting_sessions(*attachment);
   serve_waiting(attachment);
 }
 
-void ServedStandIn::serve_waiting(const AttachmentRef& attachment) {
+void ServedProxy::serve_waiting(const AttachmentRef& attachment) {
   constexpr std::size_t kServedAtOnce = 256;
   const OpenShard& shard = *attachment->shard;
   if (attachment->stage != Attachment::Stage::resumed || attachment->is_going_on || !events_) return;

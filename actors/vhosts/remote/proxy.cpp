@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
-#include "actors/vhosts/remote/stand_in.hpp"
+#include "actors/vhosts/remote/proxy.hpp"
 
 #include <set>
+#include <unordered_map>
 
 #include "actors/core/connected_client.hpp"
 #include "actors/queues/host.hpp"
@@ -9,7 +10,6 @@
 #include "actors/vhosts/remote/consumer_records.hpp"
 #include "actors/vhosts/remote/partial_answers.hpp"
 #include "actors/vhosts/remote/peek_reservations.hpp"
-#include "actors/vhosts/remote/request_link.hpp"
 #include "actors/vhosts/remote/shard_requests.hpp"
 #include "actors/vhosts/remote/stall_watch.hpp"
 #include "actors/vhosts/services.hpp"
@@ -20,24 +20,36 @@ namespace braid::amqp {
 
 namespace {
 
-class StandIn final : public Pinned<QueueStandIn::base> {
+using Link = calls::RequestChannel<QueueRequest, QueueEvent>;
+
+/// For the small sets of a session, which ascend.
+template <class T>
+void insert(std::vector<T>& set, T value) {
+  if (const auto at = std::ranges::lower_bound(set, value); at == set.end() || *at != value) set.insert(at, value);
+}
+
+class Proxy final : public Pinned<QueueProxy::base> {
  public:
-  StandIn(caf::actor_config& config, Loop& loop, VhostServices& services, ShardId shard, std::uint32_t count)
+  Proxy(caf::actor_config& config, Loop& loop, VhostServices& services, ShardId shard, std::uint32_t count)
       : Pinned(config, loop),
         services_(services),
-        stream_shard_(shard),
+        channel_shard_(shard),
         count_(count),
-        requests_(services.state_shards, std::bind_front(&StandIn::send_to_node, this)) {}
-  const char* name() const override { return "queue-stand-in"; }
+        requests_(services.state_shards, std::bind_front(&Proxy::send_to_node, this)) {}
+  const char* name() const override { return "queue-proxy"; }
 
-  bool has_settled_all() const {
-    return std::ranges::all_of(consumers_,
-                               [this](const auto& each) {
-                                 return !requests_.leader_of(each.first).node || !each.second.records.has_settled();
-                               }) &&
-           std::ranges::all_of(nodes_, [this](const auto& each) {
-             return each.second.link.is_idle() || !requests_.leads_any(each.first);
-           });
+  bool await_settlements() {
+    sync_records();
+    bool is_done = std::ranges::all_of(consumers_, [this](const auto& each) {
+      return !requests_.leader_of(each.first).node || !each.second.records.has_settled();
+    });
+    for (const auto& [node, its] : nodes_) is_done &= !requests_.leads_any(node) || its.link.await_confirmation();
+    return is_done;
+  }
+
+  bool has_requests() const {
+    return !service_host_.empty() || !requests_.empty() ||
+           std::ranges::any_of(nodes_, [](const auto& each) { return !each.second.link.empty(); });
   }
 
   bool is_served() const {
@@ -49,8 +61,8 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void lose_sessions(bool fails_all) {
     for (const auto& [id, session] : sessions_)
       if (session.is_connection) send(caf::actor_cast<DrainTarget>(session.handle), DrainSession{});
-    service_host_.fail_all({});
-    for (auto& [node, its] : nodes_) its.link.fail_all({});
+    service_host_.finish_all({.body = RequestFailed{}});
+    for (auto& [node, its] : nodes_) its.link.finish_all({.body = RequestFailed{}});
     requests_.fail_if([fails_all](const QueueRequest& each) {
       return fails_all || each.session != 0 || std::holds_alternative<PublishToQueues>(each.body) ||
              std::holds_alternative<DelayMessages>(each.body);
@@ -59,20 +71,17 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::definition_events,
-                           {[this](const calls::StreamEnds& ends) { return service_host_.ends() == ends; },
-                            [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
-                              auto event = calls::decode<QueueEvent>(frame);
-                              return event && service_host_.take_answer(*event);
-                            }});
-    calls::receive_streams(*this, services_, calls::Kind::queue_events,
-                           {[this](const calls::StreamEnds& ends) {
-                              return nodes_.contains(ends.peer) && nodes_.at(ends.peer).link.ends() == ends;
-                            },
-                            [this](const calls::StreamEnds& ends, const cluster::CallBody& frame) {
-                              auto event = calls::decode<QueueEvent>(frame);
-                              return event && take(ends.peer, *event);
-                            }});
+    calls::receive(
+        *this, services_, kDefinitionEvents,
+        [this](const calls::ChannelEnds& ends) { return service_host_.ends() == ends; },
+        [this](const calls::ChannelEnds&, QueueEvent& event) { return service_host_.finish(event); });
+    calls::receive(
+        *this, services_, kQueueEvents,
+        [this](const calls::ChannelEnds& ends) {
+          const auto peer = nodes_.find(ends.peer);
+          return peer != nodes_.end() && peer->second.link.ends() == ends;
+        },
+        [this](const calls::ChannelEnds& ends, QueueEvent& event) { return take(ends.peer, event); });
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     set_down_handler([this](const caf::down_msg& down) { end_session(down.source.id()); });
     follow_cluster();
@@ -143,9 +152,9 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   struct Session {
     QueueConsumer handle;
     bool is_connection = false;
-    std::set<NodeId> homes = {};      ///< Where it has used local queues.
-    std::set<ShardId> shards = {};    ///< Where it has consumed.
-    std::set<ShardId> unsynced = {};  ///< Where it has settled since its last SyncSettlements.
+    std::vector<NodeId> nodes = {};      ///< Their servers know it as a consumer.
+    std::vector<ShardId> shards = {};    ///< Where it has consumed.
+    std::vector<ShardId> unsynced = {};  ///< Where it has settled since its last SyncSettlements.
   };
   struct Opening {
     std::uint64_t session = 0;
@@ -153,7 +162,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     Then<Defined> then;
   };
   struct Peer {
-    RequestLink link;
+    Link link;
     ShortageChanged shortage;
   };
   struct ShardConsumers {
@@ -162,12 +171,12 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   };
   struct Announcement {
     ShardId shard;
-    calls::StreamEnds from;
+    calls::ChannelEnds from;
     ShardOpened opened;
   };
 
-  static constexpr std::int64_t kSyncEveryMs = 100, kLookAtOpeningsMs = 10;
-  static constexpr std::size_t kResumedInFrame = 4096;
+  static constexpr std::int64_t kSyncEveryMs = 1000;
+  static constexpr std::size_t kResumedInFrame = 4096, kSyncAtRanges = 4096;
 
   // -- requests -------------------------------------------------------------------------------------------------------
 
@@ -179,25 +188,24 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     return all;
   }
 
-  std::uint64_t send_to_node(NodeId node, const QueueRequest& frame) {
-    RequestLink& link = nodes_.at(node).link;
-    link.send(frame);
+  std::uint64_t send_to_node(NodeId node, QueueRequest frame) {
+    if (std::holds_alternative<StartConsuming>(frame.body) || std::holds_alternative<GetMessage>(frame.body) ||
+        std::holds_alternative<ResumeSession>(frame.body))
+      insert(sessions_.at(frame.session).nodes, node);
+    Link& link = nodes_.at(node).link;
+    link.send(std::move(frame));
     return link.sent();
   }
 
   /// `take_part` gets each part of the answer, which is null if it has failed, with its shards.
   template <class Reply>
-  void ask_shards(QueueRequest request, std::function<void(Reply*, const std::vector<ShardId>&, bool)> take_part,
-                  ClientPublish publish = {}) {
+  void ask_shards(QueueRequest request, std::function<void(Reply*, const std::vector<ShardId>&, bool)> take_part) {
     request.number = ++last_request_;
-    requests_.request(
-        std::move(request),
-        [take_part = std::move(take_part)](QueueEvent& event, bool is_last) {
-          Reply* const reply = std::get_if<Reply>(&event.body);
-          take_part(reply, event.shards, is_last);
-          return reply || std::holds_alternative<RequestFailed>(event.body);
-        },
-        publish);
+    requests_.request(std::move(request), [take_part = std::move(take_part)](QueueEvent& event) {
+      Reply* const reply = std::get_if<Reply>(&event.body);
+      take_part(reply, event.shards, !event.is_partial);
+      return reply || std::holds_alternative<RequestFailed>(event.body);
+    });
   }
 
   /// A request with a session is dropped when that ends.
@@ -214,7 +222,8 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       request.shards = {*shard};
       return ask_shards<Reply>(std::move(request), [then = std::move(then)](Reply* reply, auto&&...) { then(reply); });
     }
-    auto answer = [then = std::move(then), if_gone = std::move(if_gone)](QueueEvent::Body& answered) mutable {
+    auto answer = [then = std::move(then), if_gone = std::move(if_gone)](QueueEvent& event) mutable {
+      QueueEvent::Body& answered = event.body;
       const auto* failed = std::get_if<RequestFailed>(&answered);
       Reply* const reply = failed && failed->is_node_gone ? &if_gone : std::get_if<Reply>(&answered);
       then(reply);
@@ -222,9 +231,9 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     };
     request.number = ++last_request_;
     const auto* const home = std::get_if<NodeId>(&place);
-    if (!home) return service_host_.request(request, std::move(answer));
+    if (!home) return service_host_.request(std::move(request), std::move(answer));
     const auto [at, is_new] = nodes_.try_emplace(*home);
-    at->second.link.request(request, std::move(answer));
+    at->second.link.request(std::move(request), std::move(answer));
     if (is_new) follow_node(at);
   }
 
@@ -277,7 +286,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     if (!is_local_queue(queue)) {
       if (requests_.has(shard_of(queue))) requests_.tell(shard_of(queue), session, std::move(body));
     } else if (const auto home = nodes_.find(node_of(queue)); home != nodes_.end()) {
-      home->second.link.tell(session, std::move(body));
+      home->second.link.send({session, 0, std::move(body)});
     }
   }
 
@@ -291,7 +300,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   void add_consumer(const QueueConsumer& handle, QueueId queue) {
     Session& session = add_session(handle);
-    is_local_queue(queue) ? void(session.homes.insert(node_of(queue))) : void(session.shards.insert(shard_of(queue)));
+    is_local_queue(queue) ? insert(session.nodes, node_of(queue)) : insert(session.shards, shard_of(queue));
   }
 
   std::uint64_t find_sender() {
@@ -305,13 +314,14 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     std::erase_if(openings_, [id](const Opening& each) { return each.session == id; });
     for (const ShardId shard : session.shards)
       if (const auto its = consumers_.find(shard); its != consumers_.end()) its->second.records.end_session(id);
-    service_host_.forget_requests_of(id);
+    const auto is_its = [id](const QueueRequest& each) { return each.session == id; };
+    service_host_.extract_if(is_its);
     requests_.forget_requests_of(id);
-    // A node that no longer leads its shards may still have an agent for it.
-    for (auto& [node, its] : nodes_) {
-      if (session.shards.empty() && !session.homes.contains(node)) continue;
-      its.link.forget_requests_of(id);
-      its.link.tell(id, EndSession{});
+    for (const NodeId node : session.nodes) {
+      const auto peer = nodes_.find(node);
+      if (peer == nodes_.end()) continue;
+      peer->second.link.extract_if(is_its);
+      peer->second.link.send({id, 0, EndSession{}});
     }
   }
 
@@ -322,18 +332,20 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     const std::uint64_t session = find_sender();
     auto [later, answer] = promise_answer<Defined>();
     openings_.push_back({session, request, std::move(answer)});
-    if (!openings_timer_.running()) look_at_openings();
+    if (has_definitions())
+      forward_openings();
+    else if (!openings_timer_.running())
+      openings_timer_ = when([this] { return has_definitions(); }, [this] { forward_openings(); });
     return std::move(later);
   }
 
   /// A session routes by its node's definitions, so the service host must be feeding those.
-  void look_at_openings() {
-    if (openings_.empty()) return;
-    if (!services_.cluster_interest.leased_snapshot() ||
-        (!services_.shard_life.is_here() && services_.follower->synced_incarnation != incarnation_)) {
-      openings_timer_ = after(kLookAtOpeningsMs, [this] { look_at_openings(); });
-      return;
-    }
+  bool has_definitions() {
+    return incarnation_ != 0 && !services_.lacks_lease() &&
+           (services_.shard_life.is_here() || services_.follower->synced_incarnation == incarnation_);
+  }
+
+  void forward_openings() {
     for (Opening& each : std::exchange(openings_, {}))
       request<Defined>({}, {each.session, 0, std::move(each.request)}, std::move(each.then));
   }
@@ -350,7 +362,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   // -- publishing -----------------------------------------------------------------------------------------------------
 
   void mark(Bytes& batch) {
-    if (mark_of(batch)) return;
+    if (mark_of(batch) || !services_.is_replicated()) return;
     batch = Bytes::copy(batch.view());  // Its sender may still be reading it.
     services_.mark_batch(batch);
   }
@@ -381,12 +393,12 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       mark(whole.batch);
       ++all->missing;
       const std::uint64_t session = find_sender();
-      ask_shards<Published>({0, 0, std::move(whole), std::move(shards)},
+      const std::uint64_t publisher = session != 0 && sessions_.at(session).is_connection ? session : 0;
+      ask_shards<Published>({0, 0, std::move(whole), std::move(shards), {}, publisher, loop().now_ms()},
                             [take_part](Published* part, const std::vector<ShardId>& of, bool is_last) {
                               if (part) keep_only(*part, of);
                               take_part(part, is_last);
-                            },
-                            {session != 0 && sessions_.at(session).is_connection ? session : 0, loop().now_ms()});
+                            });
       stalls_.note_publish();
     }
     all->finish_part();
@@ -438,8 +450,11 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     if (!is_recorded(wanted.queue)) return forward<ConsumeStarted>(place_of(wanted.queue), wanted, session);
     return forward<ConsumeStarted>(place_of(wanted.queue), with_acknowledgements(wanted), session,
                                    [this, session, wanted](ConsumeStarted& reply) {
-                                     if (reply.error == QueueErrc::none)
-                                       records_of(wanted.queue).start(session, wanted, reply.active);
+                                     if (reply.error != QueueErrc::none) return;
+                                     records_of(wanted.queue).start(session, wanted, reply.active);
+                                     // An earlier connection has settled these, which may not be stored yet.
+                                     if (!reply.received.empty())
+                                       insert(sessions_.at(session).unsynced, shard_of(wanted.queue));
                                    });
   }
 
@@ -478,10 +493,13 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       const QueueId queue = part.ranges.front().queue;
       if (is_recorded(queue)) {
         records_of(queue).settle(part, last_request_);
-        if (session != sessions_.end()) session->second.unsynced.insert(shard_of(queue));
+        if (session != sessions_.end()) insert(session->second.unsynced, shard_of(queue));
         sync_later();
       }
       tell(queue, told.session, std::move(part));
+      if (is_recorded(queue) && records_of(queue).settled_ranges() >= kSyncAtRanges &&
+          !consumers_[shard_of(queue)].is_syncing)
+        sync_records();
     }
   }
 
@@ -507,7 +525,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void forget_if_synced(Session& session, const std::vector<ShardId>& shards) {
     for (const ShardId shard : shards)
       if (const auto its = consumers_.find(shard); its == consumers_.end() || !its->second.records.has_settled())
-        session.unsynced.erase(shard);
+        std::erase(session.unsynced, shard);
   }
 
   void sync_later() {
@@ -536,8 +554,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   bool take(NodeId from, QueueEvent& event) {
     if (!std::ranges::all_of(event.shards, [this](ShardId shard) { return requests_.has(shard); })) return false;
     Peer& peer = nodes_.at(from);
-    if (event.number != 0)
-      return event.shards.empty() ? peer.link.take_answer(event) : requests_.take_answer(from, event);
+    if (event.number != 0) return event.shards.empty() ? peer.link.finish(event) : requests_.take_answer(from, event);
     if (const auto* shortage = std::get_if<ShortageChanged>(&event.body))
       return peer.shortage = *shortage, note_shortages(), true;
     if (event.shards.empty()) return hand_to_session(event);
@@ -570,7 +587,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void note_shortages() {
     ShortageChanged any;
     for (const auto& [node, its] : nodes_) {
-      const bool is_seen = node.value == services_.settings.node_id && services_.serves_directly;
+      const bool is_seen = node.value == services_.settings.node_id && !services_.is_in_cluster;
       if (its.shortage == ShortageChanged{} || is_seen || !requests_.leads_any(node)) continue;
       any = {any.of_memory || its.shortage.of_memory, any.of_disk || its.shortage.of_disk};
     }
@@ -581,7 +598,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   // -- changes of the cluster -----------------------------------------------------------------------------------------
 
   void follow_cluster() {
-    const std::uint64_t own = services_.cluster_interest.own_incarnation();
+    const std::uint64_t own = services_.cluster_interest.own_life();
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) {
       // The leaders have given their messages to others.
       lose_sessions(false);
@@ -591,30 +608,30 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     }
     for (auto at = nodes_.begin(); at != nodes_.end();) follow_node(at++);
     if (own != 0)
-      for (const leases::Incarnation each : services_.cluster_interest.membership()->all.unfenced())
+      for (const leases::Incarnation each : services_.cluster_interest.lives()->all.unfenced())
         if (const auto [at, is_new] = nodes_.try_emplace(each.node); is_new) follow_node(at);
     note_shortages();
-    const auto ends = calls::find_ends_to_services(services_, stream_shard_);
+    const auto ends = calls::find_ends_to_services(services_, channel_shard_);
     if (ends == service_host_.ends()) return;
     service_host_.close();
     if (!ends) return;
-    service_host_.open(*this, services_, calls::Kind::definition_requests, *ends);
+    service_host_.open(services_, kDefinitionRequests, *ends);
     service_host_.resend();
   }
 
   void follow_node(std::map<NodeId, Peer>::iterator at) {
-    const auto& membership = services_.cluster_interest.membership();
+    const interest::Membership* const membership = services_.cluster_interest.lives();
     if (!membership || incarnation_ == 0) return;
     const leases::Incarnation peer = membership->all.current(at->first);
-    const calls::StreamEnds ends{peer.node, stream_shard_, incarnation_, peer.number};
-    RequestLink& link = at->second.link;
+    const calls::ChannelEnds ends{peer.node, channel_shard_, incarnation_, peer.number};
+    Link& link = at->second.link;
     if (!membership->all.find_unfenced(peer) || link.ends().value_or(ends) != ends) {
       requests_.detach_from(at->first);
-      return nodes_.extract(at).mapped().link.fail_all({.is_node_gone = true});
+      return nodes_.extract(at).mapped().link.finish_all({.body = RequestFailed{.is_node_gone = true}});
     }
     if (link.ends()) return;
-    link.open(*this, services_, calls::Kind::queue_requests, ends);
-    link.tell(0, Greeting{});
+    link.open(services_, kQueueRequests, ends);
+    link.send({0, 0, Greeting{}});
     link.resend();
   }
 
@@ -658,17 +675,17 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   }
 
   VhostServices& services_;
-  const ShardId stream_shard_;
+  const ShardId channel_shard_;
   const std::uint32_t count_;
   std::uint64_t incarnation_ = 0;
-  RequestLink service_host_;
+  Link service_host_;
   std::map<NodeId, Peer> nodes_;
   ShardRequests requests_;
   std::uint64_t last_request_ = 0;
   std::vector<Announcement> announcements_;
   StallWatch stalls_{*this, services_, requests_, [this](std::uint64_t id) { return sessions_.contains(id); }};
 
-  std::map<std::uint64_t, Session> sessions_;
+  std::unordered_map<std::uint64_t, Session> sessions_;
   std::vector<Opening> openings_;
   Timer openings_timer_;
   std::map<ShardId, ShardConsumers> consumers_;
@@ -676,25 +693,32 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   PeekReservations reservations_{*this, [this](QueueId queue) { tell(queue, 0, EndReservation{queue}); }};
 };
 
-StandIn& actor_of(const QueueStandIn& stand_in) {
-  return *static_cast<StandIn*>(caf::actor_cast<caf::abstract_actor*>(stand_in));
+Proxy& actor_of(const QueueProxy& proxy) {
+  return *static_cast<Proxy*>(caf::actor_cast<caf::abstract_actor*>(proxy));
 }
 
 }  // namespace
 
-QueueStandIn spawn_queue_stand_in(VhostServices& services, ShardId shard, std::uint32_t count) {
-  return spawn_on<StandIn>(services.loop, services, shard, count);
+QueueProxy spawn_queue_proxy(VhostServices& services, ShardId shard, std::uint32_t count) {
+  return spawn_on<Proxy>(services.loop, services, shard, count);
 }
 
-bool abandon_sessions_unless_served(const QueueStandIn& stand_in) {
-  StandIn& self = actor_of(stand_in);
+bool abandon_sessions_unless_served(const QueueProxy& proxy) {
+  Proxy& self = actor_of(proxy);
   if (self.is_served()) return false;
   self.enter([&self] { self.lose_sessions(true); });
   return true;
 }
 
-bool has_settled_all(const QueueStandIn& stand_in) {
-  return actor_of(stand_in).has_settled_all();
+bool has_unserved_requests(const QueueProxy& proxy) {
+  return actor_of(proxy).has_requests() && !actor_of(proxy).is_served();
+}
+
+bool await_settlements(const QueueProxy& proxy) {
+  Proxy& self = actor_of(proxy);
+  bool is_done = true;
+  self.enter([&] { is_done = self.await_settlements(); });
+  return is_done;
 }
 
 }  // namespace braid::amqp

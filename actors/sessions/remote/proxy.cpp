@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
-#include "actors/sessions/remote/stand_in.hpp"
+#include "actors/sessions/remote/proxy.hpp"
 
 #include <cassert>
 #include <deque>
+#include <unordered_map>
 
 #include "actors/sessions/delivery_queue.hpp"
 #include "actors/sessions/remote/remote_connection.hpp"
@@ -14,16 +15,20 @@ namespace braid::mqtt {
 
 namespace {
 
-class StandIn final : public Pinned<SessionStandIn::base> {
+class Proxy final : public Pinned<SessionProxy::base> {
  public:
-  StandIn(caf::actor_config& config, Loop& loop, SessionServices& services)
-      : Pinned(config, loop), services_(services) {}
-  const char* name() const override { return "session-stand-in"; }
+  Proxy(caf::actor_config& config, Loop& loop, SessionServices& services) : Pinned(config, loop), services_(services) {}
+  const char* name() const override { return "session-proxy"; }
 
-  bool has_settled_all() const {
-    return unsettled_ == 0 && std::ranges::all_of(shards_, [this](const auto& each) {
-             return !each.second.stream || each.second.stream->is_idle() || !is_served(each.first);
-           });
+  bool await_settlements() const {
+    bool is_done = unsettled_ == 0;
+    for (const auto& [id, shard] : shards_) is_done &= !is_served(id) || shard.channel->await_confirmation();
+    return is_done;
+  }
+
+  bool has_unserved_connections() const {
+    return std::ranges::any_of(
+        shards_, [this](const auto& each) { return !each.second.connections.empty() && !is_served(each.first); });
   }
 
   void lose_unserved_connections() {
@@ -33,16 +38,15 @@ class StandIn final : public Pinned<SessionStandIn::base> {
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_, calls::Kind::session_events,
-                           {[this](const calls::StreamEnds& ends) {
-                              const RemoteShard& shard = shards_[ends.shard];
-                              return shard.stream && shard.stream->ends() == ends;
-                            },
-                            [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
-                              auto event = calls::decode<SessionEvent>(frame);
-                              return event && take(*event);
-                            }});
+    calls::receive(
+        *this, services_, kSessionEvents,
+        [this](const calls::ChannelEnds& ends) {
+          const RemoteShard& shard = shards_[ends.shard];
+          return shard.channel && shard.channel->ends() == ends;
+        },
+        [this](const calls::ChannelEnds&, SessionEvent& event) { return take(event); });
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
+    services_.session_shard_loaded.add(guard([this](ShardId) { follow_cluster(); }));
     follow_cluster();
     return {
         [this](const ClaimClient& request) { return claim(request); },
@@ -57,7 +61,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
           forget_filters(told.filters);
           pass_on(braid::Unsubscribe{0, told.filters});
         },
-        // The agent gives what is offered from now on to other members.
+        // The leader gives what is offered from now on to other members.
         [this](const Rebind&) {
           return with_sender([](RemoteConnection& it) { it.takes_deliveries = false; }), Rebound{};
         },
@@ -67,19 +71,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
         },
         [this](const Redispatch& it) { return forward<Redispatched>(it); },
         [](const Deliver&) {},  // From this node's router, for a session that is leaving.
-        [this](const FindRetained& it) { return forward<RetainedFound>(it); },
         [this](const QueueRetained& it) { return forward<RetainedQueued>(it); },
-        [this](const StartConsuming& it) {
-          return forward<ConsumeStarted>(it, [bytes = it.window_bytes](RemoteConnection& own, ConsumeStarted& reply) {
-            if (reply.error == QueueErrc::none) own.consumer = std::make_unique<ConsumerRecord>(bytes, reply.received);
-          });
-        },
-        [this](const StopConsuming& it) {
-          return forward<ConsumeStopped>(it, [](RemoteConnection& own, ConsumeStopped&) { own.consumer.reset(); });
-        },
-        [this](const Settle& told) { tell_queue(told); },
-        [this](const GrantCredit& told) { tell_queue(told); },
-        [this](const SyncSettlements& it) { return forward<SettlementsSynced>(it); },
     };
   }
   void on_exit() override {
@@ -95,11 +87,11 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   /// The answer to a settlement has this number, which no request has.
   static constexpr std::uint64_t kSettlementNumber = UINT64_MAX;
 
-  using Connections = std::map<std::uint64_t, RemoteConnection>;
+  using Connections = std::unordered_map<std::uint64_t, RemoteConnection>;
 
   bool is_served(ShardId id) const {
     const auto shard = shards_.find(id);
-    if (shard == shards_.end() || !shard->second.stream || services_.cluster_interest.is_cut_off() ||
+    if (shard == shards_.end() || !shard->second.channel || services_.cluster_interest.is_cut_off() ||
         services_.abandons_sessions)
       return false;
     const NodeId leader = shard->second.leader.node;
@@ -133,20 +125,14 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   }
 
   /// Returns null unless the shard's present leader has heard of the connection.
-  calls::StreamSender* stream_of(const RemoteConnection& connection) const {
+  calls::Channel<SessionRequest>* channel_of(const RemoteConnection& connection) const {
     const RemoteShard& shard = shards_.at(connection.shard);
-    return connection.known_in_stream == shard.stream_number ? shard.stream.get() : nullptr;
+    return connection.known_in_channel == shard.channel_number ? shard.channel.get() : nullptr;
   }
 
   void pass_on(SessionRequest::Body body) {
-    if (const auto found = find_sender(); found != connections_.end() && stream_of(found->second))
-      stream_of(found->second)->send(calls::encode(SessionRequest{found->first, 0, std::move(body)}));
-  }
-
-  template <class Told>
-  void tell_queue(const Told& told) {
-    with_sender([&](RemoteConnection& it) { it.consumer ? it.consumer->note(told) : void(); });
-    pass_on(told);
+    if (const auto found = find_sender(); found != connections_.end() && channel_of(found->second))
+      channel_of(found->second)->send({found->first, 0, std::move(body)});
   }
 
   /// `note` sees the reply before the session does.
@@ -157,15 +143,15 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     auto later = promise->later();
     if (found == connections_.end()) return later;  // The promise answers with an error.
     RemoteConnection& connection = found->second;
-    const auto answer = [promise, &connection, note = std::move(note)](SessionEvent::Body& answered) {
+    const auto answer = [promise, &connection, note = std::move(note)](SessionEvent& event) {
+      SessionEvent::Body& answered = event.body;
       Reply* const reply = std::get_if<Reply>(&answered);
       if (reply && note) note(connection, *reply);
       if (reply) promise->deliver(std::move(*reply));
       return reply || std::holds_alternative<RequestFailed>(answered);
     };
-    const cluster::CallBody frame = calls::encode(SessionRequest{found->first, ++last_request_, std::move(body)});
-    connection.requests.emplace(last_request_, RemoteConnection::OpenRequest{frame, answer});
-    if (calls::StreamSender* stream = stream_of(connection)) stream->send(frame);
+    const SessionRequest& request = connection.requests.add({found->first, ++last_request_, std::move(body)}, answer);
+    if (calls::Channel<SessionRequest>* channel = channel_of(connection)) channel->send(request);
     return later;
   }
 
@@ -176,7 +162,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
       connection.session = request.owner;
       RemoteShard& shard = shards_[connection.shard = client_shard(services_, request.client_id)];
       shard.connections.insert(request.connection);
-      connection.known_in_stream = shard.stream ? shard.stream_number : 0;
+      connection.known_in_channel = shard.channel ? shard.channel_number : 0;
       connection.claim = {
           request.client_id,
           request.clean_start,
@@ -184,7 +170,8 @@ class StandIn final : public Pinned<SessionStandIn::base> {
           nullptr,
           calls::OwnerNames::of(request.user),
           request.respects_owner,
-          {loop().random() | 1, NodeId{services_.settings.node_id}, services_.first_epoch, request.connection}};
+          {loop().random() | 1, NodeId{services_.settings.node_id}, services_.first_epoch, request.connection},
+          SubscriberActor(request.owner)};
       claims_.emplace_back(loop().now_ms(), request.connection);
       if (!claims_timer_.running()) claims_timer_ = after(kLookAtClaimsMs, [this] { look_at_claims(); });
     }
@@ -221,6 +208,14 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     const auto found = find_sender();
     if (found == connections_.end()) return;
     RemoteConnection& connection = found->second;
+    if (told.state && told.state->queue) {
+      // What it has on a log is read there, and the log is given back.
+      const auto rest = std::make_shared<SessionState>();
+      rest->number = clean_member(connection.shard, connection.claim.holder.id);
+      rest->queue = std::move(told.state->queue);
+      rest->dropped = told.state->dropped;
+      send(services_.clients[loop().index().value], ReleaseClient{{}, 0, rest, nullptr});
+    }
     if (!connection.token) return withdraw(found, {.failed = true, .lasting = nullptr});
     // The grant is on its way to the session, which then releases it.
     if (told.departure && told.departure->withdraws) return;
@@ -241,20 +236,18 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   }
 
   void withdraw(Connections::iterator at, ClientClaimed refusal) {
-    SessionEvent::Body answer = std::move(refusal);
-    for (const auto& [number, request] : at->second.requests) request.answer(answer);
-    at->second.known_in_stream == 0 ? erase(at) : end(at, at->second.withdrawal());
+    at->second.requests.finish_all({.body = std::move(refusal)});
+    at->second.known_in_channel == 0 ? erase(at) : end(at, at->second.withdrawal());
   }
 
   void end(Connections::iterator at, SettleClient settlement) {
     RemoteConnection& connection = at->second;
     const bool is_kept = connection.may_be_stored() || !settlement.unacknowledged.empty();
-    if (calls::StreamSender* stream = stream_of(connection))
-      stream->send(
-          calls::encode(SessionRequest{at->first, is_kept ? kSettlementNumber : 0, EndConnection{settlement}}));
+    if (calls::Channel<SessionRequest>* channel = channel_of(connection))
+      channel->send({at->first, is_kept ? kSettlementNumber : 0, EndConnection{settlement}});
     if (!is_kept) return erase(at);
     connection = {.shard = connection.shard,
-                  .known_in_stream = connection.known_in_stream,
+                  .known_in_channel = connection.known_in_channel,
                   .settlement = std::make_unique<SettleClient>(std::move(settlement))};
     ++unsettled_;
   }
@@ -284,10 +277,10 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     }
     if (auto* offer = std::get_if<OfferDeliveries>(&event.body)) return take_offer(*found, event.number, *offer), true;
     if (event.number == 0) return std::visit([&](auto& body) { return hand_to_session(connection, body); }, event.body);
-    const auto request = connection.requests.extract(event.number);
-    const bool is_sound = !request || request.mapped().answer(event.body);
-    // The claim is refused, and the agent has ended.
-    if (request && !connection.token) erase(found);
+    if (!connection.requests.find(event.number)) return true;
+    const bool is_sound = connection.requests.finish(event);
+    // The claim is refused, and the leader has forgotten the connection.
+    if (!connection.token) erase(found);
     return is_sound;
   }
 
@@ -295,10 +288,6 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   bool hand_to_session(RemoteConnection& connection, Body& body) {
     if constexpr (std::is_same_v<Body, TakenOver> || std::is_same_v<Body, Deliver>) {
       send(connection.session, std::move(body));
-    } else if constexpr (std::is_same_v<Body, DeliverMessages> || std::is_same_v<Body, ConsumerCancelled>) {
-      if constexpr (std::is_same_v<Body, DeliverMessages>)
-        if (connection.consumer) connection.consumer->note(body);
-      send(caf::actor_cast<QueueConsumer>(connection.session), std::move(body));
     } else {
       return false;
     }
@@ -308,8 +297,9 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   void take_offer(Connections::value_type& entry, std::uint64_t number, OfferDeliveries& offer) {
     RemoteConnection& connection = entry.second;
     RemoteShard& shard = shards_.at(connection.shard);
-    const auto answer = [&shard, id = entry.first, number, stream = shard.stream_number](const DeliveriesTaken& taken) {
-      if (stream == shard.stream_number) shard.stream->send(calls::encode(SessionRequest{id, number, taken}));
+    const auto answer = [&shard, id = entry.first, number,
+                         channel = shard.channel_number](const DeliveriesTaken& taken) {
+      if (channel == shard.channel_number) shard.channel->send({id, number, taken});
     };
     // The shard's next leader passes an offer on again whose answer the former one has not got.
     if (!offer.can_wait && offer.number <= connection.last_offer) return answer({});
@@ -331,27 +321,27 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   // -- changes of the cluster -----------------------------------------------------------------------------------------
 
   void follow_cluster() {
-    const std::uint64_t own = services_.cluster_interest.own_incarnation();
+    const std::uint64_t own = services_.cluster_interest.own_life();
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) {
       for (auto& [id, shard] : shards_) {
         lose_connections(shard);
-        shard = {.stream_number = shard.stream_number + 1};
+        shard = {.channel_number = shard.channel_number + 1};
       }
       assert(connections_.empty() && unsettled_ == 0 && "no connection outlives its incarnation");
     }
-    const auto leaders = services_.cluster_interest.leaders();
-    if (own == 0 || !leaders) return;
+    if (own == 0) return;
     for (const ShardId id : services_.shard_lives.shards())
-      if (id.value < services_.state_shards && leaders->loaded[id.value]) follow_leader(id, *leaders->loaded[id.value]);
+      if (id.value < services_.state_shards)
+        if (const auto leader = services_.find_session_leader(id)) follow_leader(id, *leader);
   }
 
   void follow_leader(ShardId id, const interest::Destination& leader) {
     RemoteShard& shard = shards_[id];
     if (leader.rank() <= shard.leader.rank()) return;
     shard.leader = leader;
-    shard.stream = std::make_unique<calls::StreamSender>(*this, services_, calls::Kind::session_requests,
-                                                         calls::StreamEnds{leader.node, id, incarnation_, leader.life});
-    unresumed_.push_back({id, ++shard.stream_number});
+    shard.channel = std::make_unique<calls::Channel<SessionRequest>>(
+        services_, kSessionRequests, calls::ChannelEnds{leader.node, id, incarnation_, leader.life});
+    unresumed_.push_back({id, ++shard.channel_number});
     if (unresumed_.size() == 1) loop().post(guard([this] { resume_some(); }));
   }
 
@@ -359,34 +349,35 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     for (std::size_t left = portion(kResumedAtOnce); !unresumed_.empty(); unresumed_.pop_front()) {
       Unresumed& next = unresumed_.front();
       RemoteShard& shard = shards_.at(next.shard);
-      if (shard.stream_number != next.stream_number) continue;
+      if (shard.channel_number != next.channel_number) continue;
       for (auto at = shard.connections.lower_bound(next.first); at != shard.connections.end(); ++at) {
         next.first = *at;
         if (left-- == 0) return loop().post(guard([this] { resume_some(); }));
-        if (RemoteConnection& connection = connections_.at(*at); !stream_of(connection)) resume(shard, *at, connection);
+        if (RemoteConnection& connection = connections_.at(*at); !channel_of(connection))
+          resume(shard, *at, connection);
       }
       const ConnectionsResumed report{{shard.shared_names.begin(), shard.shared_names.end()}};
-      shard.stream->send(calls::encode(SessionRequest{0, 0, report}));
+      shard.channel->send({0, 0, report});
     }
   }
 
   static void resume(RemoteShard& shard, std::uint64_t id, RemoteConnection& connection) {
-    calls::StreamSender& stream = *shard.stream;
-    const bool was_known = std::exchange(connection.known_in_stream, shard.stream_number) != 0;
+    calls::Channel<SessionRequest>& channel = *shard.channel;
+    const bool was_known = std::exchange(connection.known_in_channel, shard.channel_number) != 0;
     assert((connection.session || connection.requests.empty()) &&
            "only a connection that goes on has requests to resend");
     if (!connection.session)
-      stream.send(calls::encode(SessionRequest{id, kSettlementNumber, *connection.settlement}));
+      channel.send({id, kSettlementNumber, *connection.settlement});
     else if (connection.token)
-      stream.send(calls::encode(SessionRequest{id, 0, connection.resumption()}));
+      channel.send({id, 0, connection.resumption()});
     else if (was_known)
-      stream.send(calls::encode(SessionRequest{id, 0, connection.withdrawal()}));
-    for (const auto& [number, request] : connection.requests) stream.send(request.frame);
+      channel.send({id, 0, connection.withdrawal()});
+    connection.requests.resend(channel);
   }
 
   struct Unresumed {
     ShardId shard;
-    std::uint64_t stream_number = 0;
+    std::uint64_t channel_number = 0;
     std::uint64_t first = 0;  ///< The connection to go on with.
   };
 
@@ -403,17 +394,21 @@ class StandIn final : public Pinned<SessionStandIn::base> {
 
 }  // namespace
 
-SessionStandIn spawn_session_stand_in(SessionServices& services) {
-  return spawn_on<StandIn>(services.loop, services);
+SessionProxy spawn_session_proxy(SessionServices& services) {
+  return spawn_on<Proxy>(services.loop, services);
 }
 
-void abandon_connections_unless_served(const SessionStandIn& stand_in) {
-  auto* const self = static_cast<StandIn*>(caf::actor_cast<caf::abstract_actor*>(stand_in));
+void abandon_connections_unless_served(const SessionProxy& proxy) {
+  auto* const self = static_cast<Proxy*>(caf::actor_cast<caf::abstract_actor*>(proxy));
   self->enter([self] { self->lose_unserved_connections(); });
 }
 
-bool has_settled_all(const SessionStandIn& stand_in) {
-  return static_cast<const StandIn*>(caf::actor_cast<caf::abstract_actor*>(stand_in))->has_settled_all();
+bool has_unserved_connections(const SessionProxy& proxy) {
+  return static_cast<const Proxy*>(caf::actor_cast<caf::abstract_actor*>(proxy))->has_unserved_connections();
+}
+
+bool await_settlements(const SessionProxy& proxy) {
+  return static_cast<const Proxy*>(caf::actor_cast<caf::abstract_actor*>(proxy))->await_settlements();
 }
 
 }  // namespace braid::mqtt

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Stands in for the queues and the definitions of other nodes. README.md has the rules.
+// What sessions talk to in place of the queues and the definitions, wherever those are. README.md has the rules.
 #pragma once
 
 #include <atomic>
@@ -12,7 +12,7 @@
 
 namespace braid::amqp {
 
-using QueueStandIn =
+using QueueProxy =
     QueueAccess::extend_with<DefinitionsActor, DelayActor>::extend<Answers<PassReplies, RepliesPassed>,
                                                                    Answers<FindSubscribers, SubscribersFound>>;
 
@@ -23,15 +23,17 @@ struct FollowerState {
   std::atomic<bool> is_memory_short = false, is_disk_short = false;
 };
 
-/// `shard` is one of this loop. The node has `count` stand-ins.
-QueueStandIn spawn_queue_stand_in(VhostServices& services, ShardId shard, std::uint32_t count);
+/// `shard` is one of this loop. The node has `count` proxies.
+QueueProxy spawn_queue_proxy(VhostServices& services, ShardId shard, std::uint32_t count);
 
-// Call these on the stand-in's loop.
+// Call these on the proxy's loop.
 
 /// Fails all open requests and ends their sessions, unless the cluster's services are reachable. Returns whether it
 /// did.
-bool abandon_sessions_unless_served(const QueueStandIn& stand_in);
-/// Whether the leaders have made durable all that was settled here.
-bool has_settled_all(const QueueStandIn& stand_in);
+bool abandon_sessions_unless_served(const QueueProxy& proxy);
+/// Whether that would fail any request.
+bool has_unserved_requests(const QueueProxy& proxy);
+/// Whether the leaders have made durable all that was settled here. If not, they are asked to do so at once.
+bool await_settlements(const QueueProxy& proxy);
 
 }  // namespace braid::amqp
