@@ -51,6 +51,8 @@ class Access final : public ConnectionAccess {
 
   /// Behind the log-in, and before all that follows.
   void connect(std::string_view client_id);
+  /// Whether the broker itself may send a publish on twice, so that one of QoS 2 needs a name.
+  bool may_resend_publishes() const { return services_.routes_across_nodes(); }
   /// Whether this node has lacked its lease for a while.
   bool is_cut_off() const { return services_.cluster_interest.is_cut_off(); }
   /// As the broker knows it.

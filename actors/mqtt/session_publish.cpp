@@ -60,7 +60,7 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
   }
   if (publish.qos == QoS::exactly_once) {
     // The origin sends the message of a remote session again when a leader changes.
-    once_ = {loop().random() | 1, false};
+    once_ = {lasting_ || access_.may_resend_publishes() ? loop().random() | 1 : 0, false};
     if (lasting_) lasting_->begun.emplace_back(publish.packet_id, once_.name);
     state_.unreleased.insert(publish.packet_id, {once_.name});
   }

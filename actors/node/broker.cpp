@@ -228,6 +228,7 @@ class Broker {
     running_->link = link_;
     Node& node = *running_->node;
     node.on_broken([this](const std::string& actor) { process_.abandon(actor); });
+    node.set_tier_environment(process_.tier_environment());
     node.on_secrets([this] { process_.keep_secrets(); });
     if (stage_.exchange(Stage::reading) == Stage::signalled) return false;
     const auto opened = node.open(std::exchange(certificates_, {}));

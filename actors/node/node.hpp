@@ -31,6 +31,10 @@
 #include "runtime/stream.hpp"
 #include "runtime/terminator.hpp"
 
+namespace braid::tier {
+class Environment;
+}
+
 namespace braid {
 
 class NodeAdmin;
@@ -96,6 +100,8 @@ class Node {
   void on_broken(std::function<void(const std::string&)> broken) { broken_ = std::move(broken); }
   /// Before `open`. Called, on any thread and perhaps often, when the node has users.
   void on_secrets(std::function<void()> has_secrets) { has_secrets_ = std::move(has_secrets); }
+  /// Before `open`. Without it, the node has real threads and object stores.
+  void set_tier_environment(tier::Environment& environment) { tier_environment_ = &environment; }
 
   /// Of the administrator that `open` has made, if nobody chose it; else empty.
   std::string take_first_password() { return std::exchange(first_password_, {}); }
@@ -241,6 +247,7 @@ class Node {
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
   std::function<void()> has_secrets_ = [] {};
+  tier::Environment* tier_environment_ = nullptr;
 };
 
 }  // namespace braid

@@ -86,7 +86,8 @@ void Node::spawn_shard_hosts() {
   }
   std::vector<LogServices*> all;
   for (auto& services : services_) all.push_back(services.get());
-  tier::start_tiers(all, groups, [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
+  tier::start_tiers(tier_environment_ ? *tier_environment_ : tier::real_environment(), all, groups,
+                    [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
 }
 
 void Node::spawn_session_hosts() {

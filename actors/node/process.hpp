@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/member/member_network.hpp"
+#include "actors/tier/environment.hpp"
 #include "cluster/member_link.hpp"
 #include "cluster/replica/options.hpp"
 #include "config/settings.hpp"
@@ -42,6 +43,7 @@ class Process {
   /// Of a cluster that this node forms. With few, a simulation's few clients meet in a shard as a real cluster's many
   /// do.
   virtual std::uint32_t shards_to_form() const { return cluster::default_shards; }
+  virtual tier::Environment& tier_environment() { return tier::real_environment(); }
   /// As `lock_directory`.
   virtual Result<std::shared_ptr<void>, std::string> lock(const std::string& directory) = 0;
   virtual Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) = 0;

@@ -3,6 +3,7 @@
 // AMQP 1.0 with one link to a durable queue: a sender of durable messages, or a receiver that accepts each. The queue
 // has a bare address, so the broker declares it.
 #include "actors/simulation/client.hpp"
+#include "actors/simulation/login.hpp"
 #include "codecs/amqp10/frames.hpp"
 #include "codecs/amqp10/message.hpp"
 
@@ -29,7 +30,20 @@ class Amqp10Client final : public Client {
     write(out.finish());
   }
 
-  void on_connected() override {
+  void on_connected() override { stage_.scenario.has_login ? log_in() : open(); }
+  void log_in() {
+    link_.is_logging_in = true;
+    ByteWriter out;
+    out.raw(amqp10::sasl_header);
+    const std::size_t begun = amqp10::begin_frame(out, amqp10::FrameType::sasl, 0);
+    amqp10::Writer to(out);
+    const auto fields = to.open_list(Descriptor::sasl_init);
+    to.symbol("PLAIN").binary(plain_login(plan.name, password_of(plan))).close(fields);
+    amqp10::end_frame(out, begun);
+    write(out.finish());
+  }
+  void open() {
+    link_ = {};
     write(Bytes::literal(amqp10::amqp_header));
     amqp10::Open open;
     open.container_id = plan.name;
@@ -39,14 +53,15 @@ class Amqp10Client final : public Client {
   }
   void forget_connection() override { link_ = {}; }
   void keep_alive() override {
-    if (link_.has_header) write(Bytes::literal(std::string_view("\0\0\0\x08\x02\0\0\0", 8)));
+    if (link_.has_header && !link_.is_logging_in) write(Bytes::literal(std::string_view("\0\0\0\x08\x02\0\0\0", 8)));
   }
 
   bool take_frame(ReceiveBuffer& received) override {
     if (!link_.has_header) {
       if (received.size() < amqp10::amqp_header.size()) return false;
       link_.has_header = true;
-      if (received.take(amqp10::amqp_header.size()).view() != amqp10::amqp_header)
+      if (received.take(amqp10::amqp_header.size()).view() !=
+          (link_.is_logging_in ? amqp10::sasl_header : amqp10::amqp_header))
         hang_up_on_nonsense("another protocol header");
       return true;
     }
@@ -66,6 +81,9 @@ class Amqp10Client final : public Client {
       case Descriptor::open:
         record({.kind = Event::Kind::connected, .node = dialled()});
         return attach(), true;
+      case Descriptor::sasl_outcome:  // After a refusal the broker ends the connection.
+        return open(), true;
+      case Descriptor::sasl_mechanisms:
       case Descriptor::begin:
         return true;
       case Descriptor::attach:
@@ -171,7 +189,7 @@ class Amqp10Client final : public Client {
   }
 
   struct Link {
-    bool has_header = false;
+    bool has_header = false, is_logging_in = false;
     std::uint32_t deliveries = 0, limit = 0;  ///< So many have been made, and may be.
     std::uint32_t frames = 0, delivery = 0;   ///< Transfers received, and the id of the last.
     std::string message;

@@ -8,6 +8,7 @@
 #include <numeric>
 
 #include "actors/simulation/client.hpp"
+#include "actors/simulation/login.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/content.hpp"
 #include "codecs/amqp/encoder.hpp"
@@ -130,7 +131,9 @@ class AmqpClient final : public Client {
     amqp::TableWriter properties;
     properties.open_table("capabilities");
     properties.put("consumer_cancel_notify", true).close();
-    send(0, amqp::ConnectionStartOk{properties.table(), "PLAIN", {std::string_view("\0guest\0guest", 12)}});
+    const std::string login =
+        stage_.scenario.has_login ? plain_login(plan.name, password_of(plan)) : plain_login("guest", "guest");
+    send(0, amqp::ConnectionStartOk{properties.table(), "PLAIN", {login}});
   }
   void take(const amqp::ConnectionTune& tune) {
     frame_max_ = tune.frame_max;

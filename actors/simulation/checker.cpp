@@ -16,14 +16,14 @@ constexpr int kMostOfARule = 3;
 constexpr std::int64_t kDeposedMs = 6000;
 
 bool takes_part_once(const ClientPlan& client) {
-  return client.protocol == Protocol::kafka || (client.protocol == Protocol::mqtt && client.qos == 2 && !client.will);
+  return client.protocol == Protocol::kafka || client.protocol == Protocol::streams || client.reads_log() ||
+         (client.protocol == Protocol::mqtt && client.qos == 2 && !client.will);
 }
 
 /// Not from Kafka to a session (docs/mqtt.md). A member begins where another has committed, not where that was.
 bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) {
   return takes_part_once(writer) && takes_part_once(reader) && !reader.member &&
-         (reader.protocol == Protocol::kafka ||
-          (writer.protocol == Protocol::mqtt && writer.is_at_edge == reader.is_at_edge));
+         (reader.reads_log() || (writer.protocol == Protocol::mqtt && writer.is_at_edge == reader.is_at_edge));
 }
 
 /// A topic has other offsets on each side of a link.
@@ -46,7 +46,7 @@ std::string name_of_reader(const ClientPlan& client) {
 Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
   for (const ClientPlan& client : scenario.clients) {
     clients_[client.name] = &client;
-    if (client.publishes) continue;
+    if (client.publishes || client.denial != Denial::none) continue;
     Reader& reader = reader_of(client);
     if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
     if (client.from_ms != 0 || client.has_transient_queue()) reader.sent_before_all = SIZE_MAX;
@@ -67,7 +67,9 @@ bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) co
     return writer.protocol == reader.protocol &&
            (writer.exchange.empty() ? writer.address == reader.address : writer.exchange == reader.exchange);
   const std::string name = writer.mqtt_name();
-  if (reader.protocol == Protocol::kafka) return name.substr(0, name.find('/')) == reader.address;
+  if (reader.names_whole_topic()) return writer.topic() == reader.address;
+  // The other writers do not choose the key's partition.
+  if (reader.protocol == Protocol::streams) return !writer.names_whole_topic() && name == reader.address;
   return mqtt::matches(reader.filter(), name) && (reader.retain ? writer.retain : reader.qos > 0);
 }
 
@@ -124,6 +126,12 @@ void Checker::see(const Event& event) {
             !message.is_acknowledged || event.ms - message.acknowledged_ms <= kNoticedWithinMs;
   }
   const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
+  if (client && client->denial != Denial::none) {
+    // What it sends is unknown to the checker, so a reader that gets it has got something invented.
+    if (event.kind == received || event.kind == retained || event.kind == acknowledged)
+      violate("leaked", fmt::format("{} is served with {} at {} ms", event.client, event.value, event.ms));
+    return;
+  }
   if (event.kind == acknowledged) formed_at_ms_ = std::min(formed_at_ms_, event.ms + kLearnOfLeaderMs);
   // A node that knows of no leader yet sends Kafka's clients on to the other nodes.
   const bool is_too_early = client && client->protocol == Protocol::kafka && event.ms < formed_at_ms_;

@@ -15,8 +15,9 @@
 namespace braid::simulation {
 
 /// docs/simulation.md says what each means.
-inline constexpr std::array<std::string_view, 11> kRules{
-    "lost", "doubled", "reordered", "invented", "conflict", "aborted", "torn", "stale", "forgotten", "stuck", "broken"};
+inline constexpr std::array<std::string_view, 12> kRules{"lost",      "doubled", "reordered", "invented",
+                                                         "conflict",  "aborted", "torn",      "stale",
+                                                         "forgotten", "stuck",   "broken",    "leaked"};
 
 class Checker {
  public:

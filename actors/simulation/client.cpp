@@ -57,6 +57,7 @@ void Client::draw_key(Outgoing& message) {
 }
 
 bool Client::is_finished() const {
+  if (plan.denial != Denial::none) return true;
   if (!plan.publishes) return has_subscribed_ && is_connected() && !has_leftovers();
   return unanswered_.empty() && !is_busy() && (was_served_healed_ || made_ == plan.count);
 }

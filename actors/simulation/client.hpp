@@ -18,7 +18,7 @@ class Client : public Dialler {
 
   void begin();
   /// From now on it gets all that is published.
-  bool is_ready() const { return plan.publishes || has_subscribed_; }
+  bool is_ready() const { return plan.publishes || has_subscribed_ || plan.denial != Denial::none; }
   /// The cluster is healed, and the client was served since, or has nothing left to ask.
   bool is_finished() const;
   /// If it can, a reader begins again. So does a producer whose records may all be gone.
@@ -80,5 +80,7 @@ std::unique_ptr<Client> make_mqtt_client(Stage& stage, const ClientPlan& plan, s
 std::unique_ptr<Client> make_kafka_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 std::unique_ptr<Client> make_amqp_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 std::unique_ptr<Client> make_amqp10_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
+std::unique_ptr<Client> make_rocketmq_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
+std::unique_ptr<Client> make_streams_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 
 }  // namespace braid::simulation

@@ -38,7 +38,7 @@ void Dialler::write(Bytes bytes) {
 }
 
 void Dialler::write(std::vector<Bytes> chunks) {
-  if (stream_) stream_->write(std::move(chunks));
+  if (stream_ && !chunks.empty()) stream_->write(std::move(chunks));
 }
 
 void Dialler::hang_up(const std::string& why) {

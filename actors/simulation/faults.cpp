@@ -50,6 +50,9 @@ const Faults::Kind Faults::kinds[] = {
     {"move_leader", &Faults::move_leader},
     {"drain", &Faults::drain},
     {"cut_link", &Faults::cut_link},
+    {"slow_store", &Faults::slow_store},
+    {"fail_store", &Faults::fail_store},
+    {"hang_store", &Faults::hang_store},
 };
 
 std::vector<std::string_view> fault_names() {
@@ -336,6 +339,29 @@ void Faults::put_back_when_whole(Machine& machine, const std::map<std::string, s
   const Undo start = wipe(machine);
   for (const auto& [path, content] : copy) machine.node.disk().put(path, content);
   start();
+}
+
+// -- the object store -------------------------------------------------------------------------------------------------
+
+/// Half of these faults affect all machines.
+Faults::Undo Faults::disturb_store(Machine& machine, int TierEnvironment::StoreFaults::*fault) {
+  const std::vector<Machine*> machines = stage_.below(2) == 0 ? cluster_.machines() : std::vector{&machine};
+  for (Machine* each : machines) ++(each->storage.faults.*fault);
+  return affect(machines, [machines, fault] {
+    for (Machine* each : machines) --(each->storage.faults.*fault);
+  });
+}
+
+Faults::Undo Faults::slow_store(Machine& machine) {
+  return disturb_store(machine, &TierEnvironment::StoreFaults::slow);
+}
+
+Faults::Undo Faults::fail_store(Machine& machine) {
+  return disturb_store(machine, &TierEnvironment::StoreFaults::failing);
+}
+
+Faults::Undo Faults::hang_store(Machine& machine) {
+  return disturb_store(machine, &TierEnvironment::StoreFaults::hanging);
 }
 
 // -- what operators do ------------------------------------------------------------------------------------------------

@@ -48,6 +48,7 @@ class Faults {
   /// Records that a fault also harms these machines until `undoing` has run.
   Undo affect(const std::vector<Machine*>& machines, Undo undoing);
   Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
+  Undo disturb_store(Machine& machine, int TierEnvironment::StoreFaults::*fault);
   void put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since);
 
   Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), lag(Machine&),
@@ -58,6 +59,7 @@ class Faults {
       damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);
   Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), move_leader(Machine&), drain(Machine&);
   Undo move_state(Machine&), cut_link(Machine&);
+  Undo slow_store(Machine&), fail_store(Machine&), hang_store(Machine&);
 
   Stage& stage_;
   Cluster &cluster_, &other_side_;

@@ -49,7 +49,7 @@ class KafkaClient : public Client {
  private:
   KafkaLink& link_to(std::int32_t node) {
     return links_
-        .try_emplace(node, stage_, node, port_, std::bind_front(&KafkaClient::take_answer, this),
+        .try_emplace(node, stage_, plan, node, port_, std::bind_front(&KafkaClient::take_answer, this),
                      [this, node](const std::string& why, bool is_by_node) {
                        if (is_by_node)
                          record({.kind = Event::Kind::disconnected, .text = why, .is_by_node = true, .node = node});
@@ -59,6 +59,7 @@ class KafkaClient : public Client {
   }
   void on_connected() override {
     ++connections_;
+    write(login_.begin());
     ask_for_leaders();
   }
   void ask_for_leaders() {
@@ -105,7 +106,7 @@ class KafkaClient : public Client {
   }
   bool take_frame(ReceiveBuffer& received) override {
     auto frame = take_kafka_frame(received);
-    if (frame) take_answer(std::move(*frame));
+    if (frame && !login_.takes_answer()) take_answer(std::move(*frame));
     return frame.has_value();
   }
   void take_answer(Bytes frame) {
@@ -114,6 +115,7 @@ class KafkaClient : public Client {
     send_waiting();
   }
 
+  KafkaLogin login_{stage_.scenario, plan};
   std::function<void(Bytes)> awaited_;
   std::map<std::int32_t, KafkaLink> links_;  ///< by node
   bool knows_leaders_ = false, are_leaders_old_ = false;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/simulation/dialler.hpp"
+#include "actors/simulation/kafka_login.hpp"
 #include "model/byte_io.hpp"
 
 namespace braid::simulation {
@@ -20,9 +21,14 @@ class KafkaLink final : Dialler {
  public:
   /// `failed`: the connection has ended with a request on it, or before. Its second argument says that the node has
   /// ended an open connection, or has fallen silent.
-  KafkaLink(Stage& stage, std::int32_t node, std::uint16_t port, std::function<void(Bytes)> answered,
-            std::function<void(const std::string&, bool)> failed)
-      : Dialler(stage), node_(node), port_(port), answered_(std::move(answered)), failed_(std::move(failed)) {}
+  KafkaLink(Stage& stage, const ClientPlan& plan, std::int32_t node, std::uint16_t port,
+            std::function<void(Bytes)> answered, std::function<void(const std::string&, bool)> failed)
+      : Dialler(stage),
+        node_(node),
+        port_(port),
+        answered_(std::move(answered)),
+        failed_(std::move(failed)),
+        login_(stage.scenario, plan) {}
 
   /// One at a time. It dials if it has to.
   void ask(std::vector<Bytes> request) {
@@ -43,11 +49,12 @@ class KafkaLink final : Dialler {
 
   void on_connected() override {
     is_dialling_ = false;
+    write(login_.begin());
     write(std::exchange(unsent_, {}));
   }
   bool take_frame(ReceiveBuffer& received) override {
     auto frame = take_kafka_frame(received);
-    if (!frame) return false;
+    if (!frame || login_.takes_answer()) return frame.has_value();
     is_asking_ = false;
     answered_(std::move(*frame));
     return true;
@@ -61,6 +68,7 @@ class KafkaLink final : Dialler {
   const std::uint16_t port_;
   const std::function<void(Bytes)> answered_;
   const std::function<void(const std::string&, bool)> failed_;
+  KafkaLogin login_;
   std::vector<Bytes> unsent_;
   bool is_dialling_ = false, is_asking_ = false;
 };

@@ -69,6 +69,7 @@ struct NamedMachine final : ThisMachine {
 Machine::Machine(Stage& stage, std::int32_t number)
     : id(number),
       node(stage.world.add_node(host_of(number))),
+      storage(stage, node),
       stage_(stage),
       settings_(*stage.scenario.settings_of(number)) {}
 
@@ -85,7 +86,7 @@ void Machine::start() {
   is_woken_ = is_killed_ = is_stopping_ = is_signalled_ = false;
   started_ms_ = stage_.loop.now_ms();
   stage_.record({.kind = Event::Kind::started, .node = id});
-  thread_ = std::thread([this] { run_thread(); });
+  thread_.emplace([this] { run_thread(); });
   resume_broker();
 }
 
@@ -115,10 +116,8 @@ void Machine::end_process() {
   is_killed_ = true;
   node.disk().kill();  // first, or SQLite would close in order when its actor is destroyed
   node.kill();
-  if (is_running()) {
-    if (!exit_code_) change_threads(true);
-    thread_.join();
-  }
+  if (is_running()) thread_->resume();
+  thread_.reset();
   exit_code_.reset();
   signal_ = nullptr;
   link_.reset();
@@ -162,36 +161,23 @@ std::optional<std::int64_t> Machine::term() const {
 // -- the broker's thread ----------------------------------------------------------------------------------------------
 
 void Machine::run_thread() {
-  std::unique_lock held(mutex_);
-  changed_.wait(held, [this] { return is_brokers_turn_; });
-  held.unlock();
   try {
     exit_code_ = run_broker(settings_, *this);
   } catch (const Killed&) {
     exit_code_ = 128 + SIGKILL;
   }
-  held.lock();
-  is_brokers_turn_ = false;
-  changed_.notify_one();
-}
-
-void Machine::change_threads(bool to_broker) {
-  std::unique_lock held(mutex_);
-  is_brokers_turn_ = to_broker;
-  changed_.notify_one();
-  changed_.wait(held, [&] { return is_brokers_turn_ != to_broker; });
 }
 
 void Machine::resume_broker() {
   if (!is_running()) return;
   stage_.thread_at_work = node.name();
-  change_threads(true);
+  thread_->resume();
   stage_.thread_at_work = {};
   if (exit_code_) supervise("exit code " + std::to_string(*exit_code_));
 }
 
 void Machine::wait_for_wake() {
-  while (!is_killed_ && !std::exchange(is_woken_, false)) change_threads(false);
+  while (!is_killed_ && !std::exchange(is_woken_, false)) thread_->suspend();
   if (is_killed_) throw Killed{};
 }
 

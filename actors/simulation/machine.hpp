@@ -1,15 +1,13 @@
 // Braid, Apache-2.0.
 //
 // A simulated machine, with a supervisor that keeps `braid serve` running on it. The broker's own thread blocks, so it
-// is a real thread here too; but it runs only while the world stands still and waits for it, so the seed still decides
-// everything.
+// is a real thread here too, which runs only while the world waits for it.
 #pragma once
-
-#include <condition_variable>
-#include <thread>
 
 #include "actors/node/process.hpp"
 #include "actors/simulation/stage.hpp"
+#include "actors/simulation/stepped_thread.hpp"
+#include "actors/simulation/tier_environment.hpp"
 
 namespace braid::simulation {
 
@@ -30,6 +28,7 @@ class Machine final : Process {
   /// A process that its disk has refused anything may end as it likes. One that was held up, by its disk or a pause,
   /// may not stop in time.
   Spells refusals, standstills;
+  TierEnvironment storage;
 
   /// Nothing if it runs; if it is on its way out, again afterwards.
   void start();
@@ -39,7 +38,7 @@ class Machine final : Process {
   /// SIGTERM. If all is well, and stays so, it has to be quick.
   void stop(bool is_all_well);
 
-  bool is_running() const { return thread_.joinable(); }
+  bool is_running() const { return thread_.has_value(); }
   /// As its member sees things; null unless its node listens.
   std::shared_ptr<const cluster::MemberStatus> status() const;
   /// While it runs the cluster's services: a number that is another with each time that it does.
@@ -51,6 +50,7 @@ class Machine final : Process {
   void wake() override;
   const ThisMachine& machine() const override;
   std::uint32_t shards_to_form() const override { return stage_.scenario.shards; }
+  tier::Environment& tier_environment() override { return storage; }
   Result<std::shared_ptr<void>, std::string> lock(const std::string&) override { return std::shared_ptr<void>(); }
   Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) override;
   std::unique_ptr<Signals> watch(Loop& loop, std::function<void(int)> first) override;
@@ -62,8 +62,6 @@ class Machine final : Process {
   void end_at_once() override { abandon("the simulation"); }
 
   void run_thread();
-  /// Lets the other of the two threads run, until that does the same.
-  void change_threads(bool to_broker);
   void resume_broker();
   void end_process();
   /// It has ended, and nobody has killed it.
@@ -73,10 +71,8 @@ class Machine final : Process {
 
   Stage& stage_;
   const Settings settings_;
-  std::thread thread_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool is_brokers_turn_ = false, is_woken_ = false, is_killed_ = false;
+  std::optional<SteppedThread> thread_;
+  bool is_woken_ = false, is_killed_ = false;
   std::optional<int> exit_code_;
   bool is_wanted_ = false, is_stopping_ = false, is_signalled_ = false;
   std::int64_t started_ms_ = 0, signalled_ms_ = 0;

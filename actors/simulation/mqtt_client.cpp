@@ -3,6 +3,7 @@
 // MQTT 5 with a session that never expires. One that asks for what is retained keeps none, and subscribes again and
 // again. One whose messages are wills connects with each, and breaks the connection off for the next.
 #include "actors/simulation/client.hpp"
+#include "actors/simulation/login.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 
@@ -33,6 +34,11 @@ class MqttClient final : public Client {
     connect.client_id = plan.name;
     connect.clean_start = !keeps_session();
     connect.keep_alive_s = 10;
+    const std::string password = password_of(plan);
+    if (stage_.scenario.has_login) {
+      connect.user_name = plan.name;
+      connect.password = password;
+    }
     connect.properties.block = properties.view();
     has_will_ = plan.will && !unanswered_.empty();
     const std::string last_words = has_will_ ? note_sent(unanswered_.begin()->second) : "";
@@ -72,7 +78,7 @@ class MqttClient final : public Client {
     receive_maximum_ = answer.properties.receive_maximum;
     sent_through_ = 0;
     in_flight_ = 0;
-    if (!plan.publishes && (!is_ready() || !answer.session_present)) subscribe();
+    if (!plan.publishes && (!is_ready() || !answer.session_present || plan.denial != Denial::none)) subscribe();
     for (const std::uint16_t id : released_) send(mqtt::Pubrel{PacketId(id), {}, {}});
     send_waiting();
   }

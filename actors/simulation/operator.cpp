@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "actors/simulation/login.hpp"
 #include "config/units.hpp"
 
 namespace braid::simulation {
@@ -19,10 +20,11 @@ class AdminRequest final : public Dialler {
 
  private:
   void on_connected() override {
-    write(
-        Bytes::copy(fmt::format("{} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: "
-                                "application/json\r\nContent-Length: {}\r\n\r\n{}",
-                                line_, host_of(dialled()), body_.size(), body_)));
+    write(Bytes::copy(fmt::format(
+        "{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\nContent-Type: "
+        "application/json\r\nContent-Length: {}\r\n\r\n{}",
+        line_, host_of(dialled()), stage_.scenario.has_login ? authorization_line("admin", kAdminPassword) : "",
+        body_.size(), body_)));
   }
   bool take_frame(ReceiveBuffer& received) override {
     answer_ += received.take(received.size()).view();
@@ -57,6 +59,14 @@ void Operator::request(std::int32_t node, std::string line, std::string body, st
   auto made = std::make_unique<AdminRequest>(stage_, std::move(line), std::move(body), ended);
   made->dial(node == 0 && is_at_edge_ ? stage_.any_of(stage_.edge_nodes) : node, port_, kAdminPatienceMs);
   requests_.push_back(std::move(made));
+}
+
+void Operator::set_up(std::deque<SetupRequest> requests, std::function<void()> done) {
+  if (requests.empty()) return done();
+  const SetupRequest first = std::move(requests.front());
+  requests.pop_front();
+  const auto rest = std::make_shared<std::deque<SetupRequest>>(std::move(requests));
+  insist(first.line, first.body, 409, [this, rest, done = std::move(done)] { set_up(std::move(*rest), done); });
 }
 
 void Operator::insist(const std::string& line, const std::string& body, int also_good, std::function<void()> done) {

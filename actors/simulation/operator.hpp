@@ -7,6 +7,11 @@
 
 namespace braid::simulation {
 
+/// It creates something, so a conflict means that an earlier try has worked.
+struct SetupRequest {
+  std::string line, body;
+};
+
 class Operator {
  public:
   Operator(Stage& stage, std::uint16_t port, bool is_at_edge = false)
@@ -18,6 +23,8 @@ class Operator {
   /// Again and again, of any node, until it has worked or the status is `also_good`.
   void insist(
       const std::string& line, const std::string& body, int also_good, std::function<void()> done = [] {});
+  /// Insists on one after the other.
+  void set_up(std::deque<SetupRequest> requests, std::function<void()> done);
   /// The line of one that is not over, or nothing.
   std::string unfinished() const { return open_.empty() ? "" : *open_.begin(); }
 

@@ -2,10 +2,12 @@
 #include "actors/simulation/scenario.hpp"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include "actors/links/definition.hpp"
 #include "actors/simulation/checker.hpp"
 #include "actors/simulation/faults.hpp"
+#include "actors/simulation/login.hpp"
 #include "actors/simulation/scenario_values.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "config/config_list.hpp"
@@ -49,9 +51,11 @@ bool is_edge_in(const YamlNode& node, const Scenario& scenario) {
 }
 
 Names names_for_client(Protocol protocol, bool publishes) {
-  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away", "side"};
-  if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
-  if (protocol != Protocol::kafka) names.emplace_back("from");
+  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away", "side", "denied"};
+  if (publishes) names.insert(names.end(), {"every", "burst", "count"});
+  if (publishes && protocol != Protocol::streams) names.insert(names.end(), {"value", "size"});
+  if (protocol == Protocol::mqtt || protocol == Protocol::amqp) names.emplace_back("from");
+  if (protocol == Protocol::rocketmq && !publishes) names.emplace_back("group");
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
   if (protocol == Protocol::mqtt && publishes) names.insert(names.end(), {"will", "clean"});
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
@@ -71,7 +75,9 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
   plan.publishes = given.contains("publish");
   expect(given.contains("name") && given.contains("protocol") && (plan.publishes || given.contains("subscribe")), node,
          "a client with name, protocol, and publish or subscribe");
-  plan.protocol = static_cast<Protocol>(choice_in(*given.at("protocol"), {"mqtt", "kafka", "amqp"}));
+  plan.protocol =
+      static_cast<Protocol>(choice_in(*given.at("protocol"), {"mqtt", "kafka", "amqp", "rocketmq", "streams"}));
+  if (plan.protocol == Protocol::streams) plan.value = R"({"$client":$n})";
   for (const auto& [name, value] : members_in(node, names_for_client(plan.protocol, plan.publishes))) {
     if (name == "name") plan.name = text_in(*value);
     if (name == "publish" || name == "subscribe") plan.address = text_in(*value);
@@ -107,9 +113,12 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
       plan.prefetch = static_cast<std::uint16_t>(number_in(drawn_from(*value, chance), 1, 10'000));
     if (name == "away") plan.away_ms = duration_in(*value, 1);
     if (name == "side") plan.is_at_edge = is_edge_in(*value, scenario);
+    if (name == "denied")
+      plan.denial = static_cast<Denial>(1 + choice_in(drawn_from(*value, chance), {"password", "acls"}));
   }
-  expect(!plan.is_at_edge || (plan.node == 0 && plan.protocol != Protocol::amqp), node,
-         "at the edge only MQTT and Kafka clients, and without node");
+  expect(plan.denial == Denial::none || scenario.has_login, node, "denied only in a scenario with login");
+  expect(!plan.is_at_edge || (plan.node == 0 && (plan.protocol == Protocol::mqtt || plan.protocol == Protocol::kafka)),
+         node, "at the edge only MQTT and Kafka clients, and without node");
   for (std::string* each : {&plan.name, &plan.address, &plan.group, &plan.dead_letters})
     replace_each(*each, "$i", std::to_string(number));
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");
@@ -128,8 +137,15 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
   expect(plan.value.find("$n") != std::string::npos && !plan.value.ends_with(' '), node,
          "a value with $n in it and no space at its end");
-  expect(plan.protocol != Protocol::kafka || scenario.topics.contains(plan.address), node,
+  expect(!plan.names_whole_topic() || scenario.topics.contains(plan.address), node,
          "'" + plan.address + "' among the topics");
+  if (plan.protocol == Protocol::rocketmq && !plan.publishes && plan.group.empty()) plan.group = plan.name;
+  if (plan.protocol == Protocol::streams)
+    expect(scenario.topics.contains(plan.topic()) && RE2::FullMatch(plan.address, R"([\w.-]+(/[\w-]+)+)"), node,
+           "a stream TOPIC/KEY of one of the topics, with letters, digits, - and _ in the levels of its key");
+  if (scenario.has_login || plan.protocol == Protocol::streams)
+    expect(RE2::FullMatch(plan.name, R"([\w-]+)") && plan.name != "admin" && plan.name != "guest", node,
+           "a name of letters, digits, - and _, other than admin and guest");
   if (plan.protocol == Protocol::mqtt)
     expect(!plan.filter().starts_with("$share/") &&
                (plan.filter() == plan.address || !(plan.publishes || plan.retain)) &&
@@ -143,11 +159,12 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
 /// What is left of such a topic is known only of those who write with keys, and of who reads all of it again.
 void note_compacted(const ClientPlan& keyed, const YamlNode& at, Scenario& scenario) {
   scenario.compacted.insert(keyed.address);
+  expect(!scenario.tiered.contains(keyed.address) && !scenario.in_objects.contains(keyed.address), at,
+         "no keys in a topic of the object store");
   for (const ClientPlan& other : scenario.clients) {
     const bool is_kafka = other.protocol == Protocol::kafka;
-    const bool meets_it = is_kafka || other.publishes
-                              ? other.address.substr(0, other.address.find('/')) == keyed.address
-                              : mqtt::matches(other.filter(), keyed.mqtt_name());
+    const bool meets_it = other.reads_log() || other.publishes ? other.topic() == keyed.address
+                                                               : mqtt::matches(other.filter(), keyed.mqtt_name());
     if (meets_it && other.protocol != Protocol::amqp)
       expect(is_kafka && (other.publishes ? other.keys != 0 : !other.member), at,
              "at '" + keyed.address + "' only Kafka's producers with keys, and consumers that are no members");
@@ -161,6 +178,13 @@ void check_in_memory(const ClientPlan& plan, const YamlNode& at, const Scenario&
     if (plan.protocol != Protocol::amqp && (first == topic || first == "#" || first == "+"))
       expect(plan.protocol == Protocol::kafka && !plan.transactions && plan.keys == 0, at,
              "at '" + topic + "' only Kafka's clients, without transactions and keys");
+}
+
+/// A reader gets JSON values without their spacing, and could not tell which message it has.
+void check_stream(const ClientPlan& reader, const YamlNode& at, const Scenario& scenario) {
+  for (const ClientPlan& other : scenario.clients)
+    if (other.publishes && other.protocol != Protocol::streams && other.mqtt_name() == reader.address)
+      expect(!parse_json(other.value_of(1)), at, "no values in JSON from other protocols in '" + reader.address + "'");
 }
 
 void check_group(const ClientPlan& member, const YamlNode& at, const Scenario& scenario) {
@@ -194,6 +218,7 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
     if (plan.keys != 0) note_compacted(plan, node, scenario);
     if (plan.sharing != Sharing::consumer) check_group(plan, node, scenario);
     check_in_memory(plan, node, scenario);
+    if (plan.protocol == Protocol::streams && !plan.publishes) check_stream(plan, node, scenario);
     if (plan.exchange == "amq.topic")
       expect(!plan.publishes && scenario.in_memory.empty() &&
                  std::ranges::all_of(scenario.clients, [](const ClientPlan& other) { return other.keys == 0; }),
@@ -221,7 +246,8 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
   if (is_drawn) known = {"every", "at", "do", "for", "side"};
   plan.is_at_edge = given.contains("side") && is_edge_in(*given.at("side"), scenario);
   std::erase_if(kinds, [&](std::string_view kind) {
-    return (kind == "cut_link" && !scenario.edge) || (plan.is_at_edge && needs_operator(kind));
+    return (kind == "cut_link" && !scenario.edge) || (kind.ends_with("_store") && !scenario.has_store()) ||
+           (plan.is_at_edge && needs_operator(kind));
   });
   expect(!plan.is_at_edge || !given.contains("node"), node, "a fault at the edge without node");
   if (is_drawn && what.text == "any") {
@@ -285,12 +311,29 @@ EdgePlan read_edge(const YamlNode& node, const Scenario& scenario, Random& chanc
   return edge;
 }
 
+void read_storage(const Members& given, Scenario& scenario) {
+  std::set<std::string> named;
+  for (const auto& [name, topics] : {std::pair{"in_memory", &scenario.in_memory},
+                                     {"tiered", &scenario.tiered},
+                                     {"in_objects", &scenario.in_objects}}) {
+    if (!given.contains(name)) continue;
+    for (const YamlNode& item : items_in(*given.at(name))) {
+      expect(scenario.topics.contains(text_in(item)), item, "'" + item.text + "' among the topics");
+      expect(named.insert(item.text).second, item, "each topic in only one of in_memory, tiered and in_objects");
+      topics->insert(item.text);
+    }
+  }
+  if (given.contains("store_delay"))
+    expect(scenario.has_store(), *given.at("store_delay"), "store_delay only with tiered or in_objects");
+}
+
 Scenario read_whole(YamlNode root, const Choices& choices) {
   const SweepPoint sweep = apply_sweep(root, choices.point);
   const Members given =
-      members_in(root, {"nodes", "shards", "duration",   "delay", "disk_delay", "loss",   "portion", "settings",
-                        "vary",  "topics", "in_memory",  "teams", "clients",    "faults", "ignore",  "link_delay",
-                        "links", "check",  "count_from", "edge",  "measure",    "expect", "sweep"});
+      members_in(root, {"nodes",    "shards",     "duration", "delay",     "disk_delay", "loss",       "portion",
+                        "settings", "vary",       "topics",   "in_memory", "teams",      "clients",    "faults",
+                        "ignore",   "link_delay", "links",    "check",     "count_from", "edge",       "measure",
+                        "expect",   "sweep",      "login",    "tiered",    "in_objects", "store_delay"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -310,6 +353,8 @@ Scenario read_whole(YamlNode root, const Choices& choices) {
     if (name == "delay") scenario.delay_ms = duration_in(draw(value));
     if (name == "link_delay") scenario.link_delay_ms = duration_in(draw(value));
     if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
+    if (name == "store_delay") scenario.store_delay_ms = duration_in(draw(value));
+    if (name == "login") scenario.has_login = choice_in(draw(value), {"false", "true"}) == 1;
     if (name == "loss") scenario.loss_per_million = static_cast<std::uint32_t>(number_in(draw(value), 0, 1'000'000));
     if (name == "portion") scenario.portion = static_cast<std::uint64_t>(number_in(draw(value), 0, 1'000'000));
     // A request that has waited at a gate spends one step on its way in.
@@ -324,11 +369,14 @@ Scenario read_whole(YamlNode root, const Choices& choices) {
       for (const YamlNode& item : items_in(*value))
         scenario.ignored.emplace(kRules[choice_in(item, {kRules.begin(), kRules.end()})]);
   }
-  if (given.contains("in_memory"))
-    for (const YamlNode& item : items_in(*given.at("in_memory"))) {
-      expect(scenario.topics.contains(text_in(item)), item, "'" + item.text + "' among the topics");
-      scenario.in_memory.insert(item.text);
-    }
+  read_storage(given, scenario);
+  expect(!settings.contains("tier.stores"), root, "tiered or in_objects instead of the setting tier.stores");
+  if (scenario.has_login) {
+    expect(!given.contains("edge"), root, "no edge with login");
+    settings["security.authentication"] = "required";
+    settings["cluster.secret"] = "the secret of the simulated nodes";
+    settings["security.admin_password"] = kAdminPassword;
+  }
   if (scenario.count_from_ms)
     expect(*scenario.count_from_ms < scenario.duration_ms, *given.at("count_from"), "a time within the duration");
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
@@ -373,6 +421,10 @@ std::int64_t Scenario::longest_delay_ms() const {
   return delay_ms + of_link_ms;
 }
 
+bool Scenario::has_client_of(Protocol protocol) const {
+  return std::ranges::count(clients, protocol, &ClientPlan::protocol) > 0;
+}
+
 bool Scenario::has_single_active_consumer(std::string_view queue) const {
   return std::ranges::any_of(
       clients, [&](const ClientPlan& it) { return it.queue == QueueKind::single_active && it.address == queue; });
@@ -380,10 +432,9 @@ bool Scenario::has_single_active_consumer(std::string_view queue) const {
 
 bool Scenario::can_reach(const ClientPlan& writer, const ClientPlan& reader) const {
   if (writer.is_at_edge == reader.is_at_edge) return true;
-  const std::string topic = writer.address.substr(0, writer.address.find('/'));
   // The retain flag is not in a topic, so it does not cross a link.
   return writer.protocol != Protocol::amqp && !reader.retain &&
-         (writer.is_at_edge ? edge->push : edge->pull).contains(topic);
+         (writer.is_at_edge ? edge->push : edge->pull).contains(writer.topic());
 }
 
 const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {
@@ -406,9 +457,13 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   sources.flags.insert(sources.flags.end(),
                        {"node.id=" + std::to_string(node), "storage.path=/data", "cluster.seeds=" + seeds,
                         "cluster.advertised=" + host_of(node) + ":7400", "listeners.cluster.bind=0.0.0.0"});
-  for (const std::string listener : {"mqtt", "kafka", "amqp", "http"})
+  for (const std::string listener : {"mqtt", "kafka", "amqp", "rocketmq", "http"})
     sources.flags.push_back("listeners." + listener + ".bind=0.0.0.0");
   if (edge) sources.flags.emplace_back("listeners.http.port=8080");
+  if (has_client_of(Protocol::rocketmq)) sources.flags.emplace_back("listeners.rocketmq.port=9876");
+  // A client takes a node that is silent for five seconds for lost.
+  if (has_client_of(Protocol::streams)) sources.flags.emplace_back("streams.long_poll_timeout=1s");
+  sources.flags.emplace_back(has_store() ? "tier.stores=[{name: store, url: 'http://store/b', user: u, secret: s}]" : "tier.stores=[]");
   // Samples carry the real process's CPU time, which differs between two runs with one seed.
   sources.flags.emplace_back("history.interval=off");
   auto loaded = load_settings(sources);

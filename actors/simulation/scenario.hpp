@@ -21,7 +21,9 @@ struct Settings;
 
 namespace braid::simulation {
 
-enum class Protocol : std::uint8_t { mqtt, kafka, amqp };
+enum class Protocol : std::uint8_t { mqtt, kafka, amqp, rocketmq, streams };
+/// Why the broker must not serve a client.
+enum class Denial : std::uint8_t { none, password, acls };
 /// How the members of a group share a topic: as of KIP-848, by JoinGroup, as of KIP-932.
 enum class Sharing : std::uint8_t { consumer, classic, share };
 
@@ -55,10 +57,17 @@ struct ClientPlan {
   bool is_at_edge = false;
   std::int64_t work_ms = 0;  ///< An AMQP subscriber takes this long for each message, one after the other.
   std::uint16_t prefetch = 16;
+  Denial denial = Denial::none;
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
-  std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
+  std::string mqtt_name() const { return names_whole_topic() ? address + '/' + name : address; }
+  bool names_whole_topic() const { return protocol == Protocol::kafka || protocol == Protocol::rocketmq; }
+  /// Whether it reads by offsets, and reads everything again at the end.
+  bool reads_log() const { return !publishes && (names_whole_topic() || protocol == Protocol::streams); }
+  /// The first level of its address.
+  std::string topic() const { return address.substr(0, address.find('/')); }
+  std::string stream_path() const { return "/streams/" + topic() + '/' + address; }
   /// An AMQP subscriber whose queue gets what all publishers of MQTT and Kafka send.
   bool is_bound_to_topics() const { return !publishes && exchange == "amq.topic"; }
   bool has_transient_queue() const { return queue == QueueKind::exclusive || queue == QueueKind::auto_delete; }
@@ -112,6 +121,9 @@ struct Scenario {
   std::map<std::string, std::int64_t> topics{};  ///< and their partitions
   std::set<std::string> compacted{};             ///< of these
   std::set<std::string> in_memory{};             ///< likewise
+  std::set<std::string> tiered{}, in_objects{};  ///< likewise
+  std::int64_t store_delay_ms = 50;              ///< at most
+  bool has_login = false;
   std::optional<EdgePlan> edge{};
   std::vector<ClientPlan> clients{};
   std::vector<FaultPlan> faults{};
@@ -120,6 +132,8 @@ struct Scenario {
   std::vector<MeasurePlan> measures{};
   SweepPoint sweep{};
 
+  bool has_store() const { return !tiered.empty() || !in_objects.empty(); }
+  bool has_client_of(Protocol protocol) const;
   /// The longest that a packet between two nodes can take.
   std::int64_t longest_delay_ms() const;
   /// The first client that names dead letters for it, whom all others of that queue follow; or null.

@@ -6,6 +6,7 @@
 #include "actors/simulation/client.hpp"
 #include "actors/simulation/costs.hpp"
 #include "actors/simulation/faults.hpp"
+#include "actors/simulation/login.hpp"
 #include "model/portion.hpp"
 #include "runtime/log_control.hpp"
 #include "runtime/simulation/sim_faults.hpp"
@@ -19,6 +20,44 @@ constexpr std::int64_t kLingerMs = 500;
 /// Tombstones are to go within a run, but not while a reader of a healthy cluster is on its way.
 constexpr std::int64_t kTombstonesStayMs = 2000;
 
+std::unique_ptr<Client> make_client(Stage& stage, const ClientPlan& plan, const Settings& settings) {
+  const auto make = [&](auto maker, const auto& listener) {
+    return maker(stage, plan, static_cast<std::uint16_t>(listener.port));
+  };
+  if (plan.protocol == Protocol::mqtt) return make(make_mqtt_client, settings.mqtt);
+  if (plan.protocol == Protocol::kafka) return make(make_kafka_client, settings.kafka);
+  if (plan.protocol == Protocol::rocketmq) return make(make_rocketmq_client, settings.rocketmq);
+  if (plan.protocol == Protocol::streams) return make(make_streams_client, settings.http);
+  return make(plan.speaks_amqp10 ? make_amqp10_client : make_amqp_client, settings.amqp);
+}
+
+std::deque<SetupRequest> requests_for_topics(const Scenario& scenario) {
+  std::deque<SetupRequest> requests;
+  for (const auto& [name, partitions] : scenario.topics) {
+    Json::Object topic{{"name", name}, {"partitions", partitions}};
+    if (scenario.compacted.contains(name))
+      topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
+                                                {"min.cleanable.dirty.ratio", "0.01"},
+                                                {"segment.ms", "1"},
+                                                {"delete.retention.ms", kTombstonesStayMs}});
+    if (scenario.in_memory.contains(name)) topic.emplace_back("config", Json::Object{{"durability", "memory"}});
+    if (scenario.tiered.contains(name))
+      topic.emplace_back("config", Json::Object{{"remote.storage.enable", "true"}, {"local.retention.bytes", "0"}});
+    if (scenario.in_objects.contains(name)) topic.emplace_back("config", Json::Object{{"storage", "object"}});
+    requests.push_back({"POST /api/v1/topics", to_json(topic)});
+  }
+  return requests;
+}
+
+std::deque<SetupRequest> requests_for_clients(const Scenario& scenario) {
+  std::deque<SetupRequest> requests = scenario.has_login ? requests_for_users(scenario) : std::deque<SetupRequest>();
+  std::set<std::string> streams;
+  for (const ClientPlan& client : scenario.clients)
+    if (client.protocol == Protocol::streams && streams.insert(client.address).second)
+      requests.push_back({"PUT " + client.stream_path(), ""});
+  return requests;
+}
+
 class Run {
  public:
   Run(const Scenario& scenario, const Settings& settings, std::ostream* history)
@@ -31,13 +70,7 @@ class Run {
     });
     if (!settings.extensions.values.empty() || settings.extensions.load.size() > (scenario.edge ? 1U : 0U))
       extension_output_tap = std::bind_front(&Checker::see_extension_output, &stage_.checker);
-    for (const ClientPlan& plan : scenario.clients)
-      clients_.push_back(plan.protocol == Protocol::mqtt
-                             ? make_mqtt_client(stage_, plan, static_cast<std::uint16_t>(settings.mqtt.port))
-                         : plan.protocol == Protocol::kafka
-                             ? make_kafka_client(stage_, plan, static_cast<std::uint16_t>(settings.kafka.port))
-                             : (plan.speaks_amqp10 ? make_amqp10_client : make_amqp_client)(
-                                   stage_, plan, static_cast<std::uint16_t>(settings.amqp.port)));
+    for (const ClientPlan& plan : scenario.clients) clients_.push_back(make_client(stage_, plan, settings));
   }
   ~Run() {
     stage_.outside.kill();
@@ -50,7 +83,7 @@ class Run {
     for (std::int32_t i = 0; i < scenario.nodes; ++i) cluster_.add_machine();
     for (Machine* machine : cluster_.machines()) machine->start();
     if (scenario.edge) start_edge();
-    create_topics(operator_, scenario.topics.begin(), [this] { stage_.scenario.edge ? link_edge() : begin_clients(); });
+    operator_.set_up(requests_for_topics(scenario), [this] { stage_.scenario.edge ? link_edge() : begin_clients(); });
     faults_.begin();
     stage_.before_receipt = [this] { look_for_leader(); };
     go_on_until(scenario.count_from_ms.value_or(scenario.duration_ms));
@@ -91,28 +124,15 @@ class Run {
   }
 
   void link_edge() {
-    create_topics(edge_operator_, stage_.scenario.topics.begin(), [this] {
+    edge_operator_.set_up(requests_for_topics(stage_.scenario), [this] {
       edge_operator_.insist("POST /api/v1/links", stage_.scenario.edge->link, 409, [this] { begin_clients(); });
     });
   }
 
   void begin_clients() {
-    for (const auto& client : clients_) client->begin();
-  }
-
-  void create_topics(Operator& steering, std::map<std::string, std::int64_t>::const_iterator next,
-                     const std::function<void()>& done) {
-    if (next == stage_.scenario.topics.end()) return done();
-    Json::Object topic{{"name", next->first}, {"partitions", next->second}};
-    if (stage_.scenario.compacted.contains(next->first))
-      topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
-                                                {"min.cleanable.dirty.ratio", "0.01"},
-                                                {"segment.ms", "1"},
-                                                {"delete.retention.ms", kTombstonesStayMs}});
-    if (stage_.scenario.in_memory.contains(next->first))
-      topic.emplace_back("config", Json::Object{{"durability", "memory"}});
-    steering.insist("POST /api/v1/topics", to_json(topic), 409,
-                    [this, &steering, next, done] { create_topics(steering, std::next(next), done); });
+    operator_.set_up(requests_for_clients(stage_.scenario), [this] {
+      for (const auto& client : clients_) client->begin();
+    });
   }
 
   void go_on() {
@@ -194,6 +214,8 @@ class Run {
       told.emplace_back("accepted", count);
     if (stage_.scenario.edge)
       told.emplace_back("edge_faults", Json::Object(edge_faults_.struck().begin(), edge_faults_.struck().end()));
+    if (stage_.scenario.has_store())
+      told.emplace_back("store_requests", Json::Object(stage_.store_requests.begin(), stage_.store_requests.end()));
     if (!stage_.scenario.measures.empty()) told.emplace_back("measures", stage_.measures.to_json());
     if (costs_) told.emplace_back("costs", *costs_);
     return told;

@@ -30,6 +30,9 @@ class Stage {
   bool may_publish = false, is_healed = false;
   std::string_view thread_at_work;  ///< the machine whose broker has its own thread running, for the log
 
+  std::map<std::string, std::string> objects;          ///< The object store's contents, by key.
+  std::map<std::string, std::int64_t> store_requests;  ///< Their numbers, by kind.
+
   void record(Event event);
   /// It runs before a `received` event is recorded, and may record what the checker has to know by then.
   std::function<void()> before_receipt;

@@ -20,22 +20,26 @@ constexpr std::size_t kTopicsShown = 500;
 
 }  // namespace
 
-Archive::Archive(const LogServices& own, std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups)
-    : loops(std::move(all)),
+Archive::Archive(Environment& around, const LogServices& own, std::vector<LogServices*> all,
+                 std::vector<GroupCoordinator> of_groups)
+    : environment(around),
+      loops(std::move(all)),
       coordinators(std::move(of_groups)),
       settings(own.settings.tier),
       backup_mark(backup_mark_of(own.settings)),
-      has_backup_mark(::access(backup_mark.c_str(), F_OK) == 0),
-      stores(settings, stopping),
-      cache(stores, own.settings.storage.path + "/cache",
-            {std::min<std::uint64_t>(own.budget.cache_bytes(), 256u << 20), settings.cache_bytes}, own.budget),
+      has_backup_mark(environment.has_files() && ::access(backup_mark.c_str(), F_OK) == 0),
+      stores(environment, settings, stopping),
+      cache(environment, stores, own.settings.storage.path + "/cache",
+            {std::min<std::uint64_t>(own.budget.cache_bytes(), 256u << 20),
+             environment.has_files() ? settings.cache_bytes : 0},
+            own.budget),
       keeper(std::make_unique<Keeper>(*this)),
       packer(std::make_unique<Packer>(*this)),
       began_ms_(own.loop.now_ms()),
       holdings_(loops.size()) {
   const std::size_t each = loops.size() * (settings.stores.size() + 1);
   for (const std::size_t most : {each * Tier::kUploadsAtOnce, each, loops.size(), std::size_t{1}, std::size_t{1}})
-    threads_.emplace_back(most);
+    threads_.push_back(environment.make_pool(most));
 }
 
 Archive::~Archive() = default;

@@ -4,8 +4,6 @@
 // from any thread.
 #pragma once
 
-#include <deque>
-
 #include "actors/groups/interface.hpp"
 #include "actors/tier/block_cache.hpp"
 #include "actors/tier/holds.hpp"
@@ -28,14 +26,15 @@ using Report = Result<Json, std::string>;
 class Archive {
  public:
   /// `own` belongs to the calling thread. All that it is given outlives `end`.
-  Archive(const LogServices& own, std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups);
+  Archive(Environment& around, const LogServices& own, std::vector<LogServices*> all,
+          std::vector<GroupCoordinator> of_groups);
   ~Archive();
   /// When the loops stand still: gives requests up, and waits for its threads.
   void end();
 
   /// Each kind has threads of its own, so that none waits for another.
   enum class Work : std::uint8_t { upload, ahead, removal, upkeep, job };
-  void run(Work kind, std::function<void()> work) { threads_[static_cast<std::size_t>(kind)].run(std::move(work)); }
+  void run(Work kind, std::function<void()> work) { threads_[static_cast<std::size_t>(kind)]->run(std::move(work)); }
 
   std::string store_of(const Topic& topic) const {
     return topic.settings.store.empty() && !stores.names().empty() ? stores.names().front() : topic.settings.store;
@@ -57,6 +56,7 @@ class Archive {
   bool has_counted() const;
   TierFigures figures(std::int64_t now_ms) const;
 
+  Environment& environment;
   const std::vector<LogServices*> loops;
   const std::vector<GroupCoordinator> coordinators;
   const TierSettings settings;
@@ -79,7 +79,7 @@ class Archive {
   mutable std::mutex mutex_;
   std::vector<Holdings> holdings_;                                   ///< by loop
   std::optional<std::pair<std::int64_t, std::uint64_t>> at_outage_;  ///< when it was noticed, and what waited then
-  std::deque<WaitingThreads> threads_;
+  std::vector<std::unique_ptr<ThreadPool>> threads_;
 };
 
 }  // namespace braid::tier

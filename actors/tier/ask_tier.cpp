@@ -2,31 +2,19 @@
 #include "actors/tier/ask_tier.hpp"
 
 #include <fmt/format.h>
-#include <condition_variable>
 
 namespace braid::tier {
 
 void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier::Then)> work) {
-  struct Waiting {
-    std::mutex mutex;
-    std::condition_variable changed;
-    bool is_done = false;
-  };
-  const auto waiting = std::make_shared<Waiting>();
-  const Tier::Then done = [waiting] {
-    const std::lock_guard lock(waiting->mutex);
-    waiting->is_done = true;
-    waiting->changed.notify_one();
-  };
-  if (archive.stopping) throw StepFailed("the node is stopping");
   LogServices& services = *archive.loops[loop];
-  services.loop.post([&services, work = std::move(work), done] {
-    Tier& tier = static_cast<Tier&>(*services.cold);
-    tier.enter([&] { work(tier, done); });
-  });
-  std::unique_lock lock(waiting->mutex);
-  while (!waiting->changed.wait_for(lock, std::chrono::milliseconds(100), [&] { return waiting->is_done; }))
-    if (archive.stopping) throw StepFailed("the node is stopping");
+  const auto begin = [&](Tier::Then done) {
+    services.loop.post([&services, work = std::move(work), done = std::move(done)] {
+      Tier& tier = static_cast<Tier&>(*services.cold);
+      tier.enter([&] { work(tier, done); });
+    });
+  };
+  if (archive.stopping || !archive.environment.wait_for(begin, archive.stopping))
+    throw StepFailed("the node is stopping");
 }
 
 std::int64_t now_ms_of(Archive& archive) {

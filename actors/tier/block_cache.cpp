@@ -87,10 +87,14 @@ std::list<BlockCache::Recent::Entry> BlockCache::Recent::shrink(std::uint64_t mo
   return gone;
 }
 
-BlockCache::BlockCache(Stores& stores, std::string directory, Limits limits, MemoryBudget& budget)
-    : stores_(stores), directory_(std::move(directory)), limits_(limits), memory_(budget, true) {
-  threads_.emplace(kFetchingThreads);
-  threads_->run([this] { prepare_directory(); });
+BlockCache::BlockCache(Environment& environment, Stores& stores, std::string directory, Limits limits,
+                       MemoryBudget& budget)
+    : stores_(stores),
+      directory_(std::move(directory)),
+      limits_(limits),
+      memory_(budget, true),
+      threads_(environment.make_pool(kFetchingThreads)) {
+  if (environment.has_files()) threads_->run([this] { prepare_directory(); });
 }
 
 void BlockCache::prepare_directory() {

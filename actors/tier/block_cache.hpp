@@ -17,7 +17,6 @@
 #include "objects/log_object.hpp"
 #include "persistence/journal/journal.hpp"
 #include "runtime/memory_budget.hpp"
-#include "runtime/waiting_threads.hpp"
 
 namespace braid::tier {
 
@@ -44,7 +43,7 @@ class BlockCache {
   struct Limits {
     std::uint64_t memory_bytes, disk_bytes;
   };
-  BlockCache(Stores& stores, std::string directory, Limits limits, MemoryBudget& budget);
+  BlockCache(Environment& environment, Stores& stores, std::string directory, Limits limits, MemoryBudget& budget);
 
   /// Null when it is not in memory.
   PartRef find(const PartWish& wish);
@@ -104,7 +103,7 @@ class BlockCache {
   std::map<std::string, std::vector<std::function<void(PartRef)>>> loading_;
   std::uint64_t hits_ = 0, misses_ = 0;
   BudgetShare memory_;
-  std::optional<WaitingThreads> threads_;
+  std::unique_ptr<ThreadPool> threads_;
 };
 
 }  // namespace braid::tier

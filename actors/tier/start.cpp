@@ -17,6 +17,7 @@ bool has_manifests(const LogServices& services) {
 }
 
 struct Starter : std::enable_shared_from_this<Starter> {
+  Environment* environment = nullptr;
   std::vector<LogServices*> loops;
   std::vector<GroupCoordinator> coordinators;
   std::function<void(const caf::actor&)> watch;
@@ -36,7 +37,7 @@ struct Starter : std::enable_shared_from_this<Starter> {
     const std::lock_guard lock(mutex);
     std::shared_ptr<Archive> shared = archive.lock();
     if (!shared) {
-      archive = shared = std::make_shared<Archive>(services, loops, coordinators);
+      archive = shared = std::make_shared<Archive>(*environment, services, loops, coordinators);
       for (LogServices* each : loops)
         each->loop.post([self = shared_from_this(), each] {
           if (const auto alive = self->find_archive()) self->start_on(*each, alive);
@@ -57,19 +58,23 @@ std::string backup_mark_of(const Settings& settings) {
   return settings.storage.path + "/" + std::string(objects::kBackupMark);
 }
 
-void start_tiers(const std::vector<LogServices*>& loops, const std::vector<GroupCoordinator>& coordinators,
+void start_tiers(Environment& environment, const std::vector<LogServices*>& loops,
+                 const std::vector<GroupCoordinator>& coordinators,
                  const std::function<void(const caf::actor&)>& watch) {
   const auto starter = std::make_shared<Starter>();
+  starter->environment = &environment;
   starter->loops = loops;
   starter->coordinators = coordinators;
   starter->watch = watch;
   const LogServices& first = *loops.front();
   const bool uses_stores = has_manifests(first) || !first.settings.tier.stores.empty();
-  if (uses_stores && objects::mark_if_copied(first.settings.storage.path) && has_manifests(first))
-    log::warning("tier", "the data directory is a copy, so this broker only reads its object stores");
-  if (!has_manifests(first)) ::unlink(backup_mark_of(first.settings).c_str());
+  if (environment.has_files()) {
+    if (uses_stores && objects::mark_if_copied(first.settings.storage.path) && has_manifests(first))
+      log::warning("tier", "the data directory is a copy, so this broker only reads its object stores");
+    if (!has_manifests(first)) ::unlink(backup_mark_of(first.settings).c_str());
+  }
   if (uses_stores) {
-    const auto archive = std::make_shared<Archive>(first, loops, coordinators);
+    const auto archive = std::make_shared<Archive>(environment, first, loops, coordinators);
     for (LogServices* services : loops) starter->start_on(*services, archive);
     return;
   }

@@ -9,12 +9,14 @@
 
 #include "actors/groups/interface.hpp"
 #include "actors/log/services.hpp"
+#include "actors/tier/environment.hpp"
 
 namespace braid::tier {
 
 /// Call it before any actor runs. A node without stores gets its tiers when the cluster first has manifests, because it
 /// would otherwise take the journal's part of a tiered log for the whole. `watch` is then called on each loop.
-void start_tiers(const std::vector<LogServices*>& loops, const std::vector<GroupCoordinator>& coordinators,
+void start_tiers(Environment& environment, const std::vector<LogServices*>& loops,
+                 const std::vector<GroupCoordinator>& coordinators,
                  const std::function<void(const caf::actor&)>& watch);
 
 std::string backup_mark_of(const Settings& settings);

@@ -22,11 +22,11 @@ class UnknownStore final : public objects::Store {
 
 }  // namespace
 
-Stores::Stores(const TierSettings& settings, const std::atomic<bool>& stopping)
+Stores::Stores(Environment& environment, const TierSettings& settings, const std::atomic<bool>& stopping)
     : forget_after_ms_(2 * settings.timeout_ms + 60000) {
   for (const StoreSetting& store : settings.stores) {
     names_.push_back(store.name);
-    stores_[store.name] = objects::open_store(store, {settings.timeout_ms, &stopping});
+    stores_[store.name] = environment.open_store(store, {settings.timeout_ms, &stopping});
   }
 }
 

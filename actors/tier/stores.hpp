@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "actors/log/tier_figures.hpp"
+#include "actors/tier/environment.hpp"
 #include "objects/store.hpp"
 
 namespace braid::tier {
@@ -24,7 +25,7 @@ struct Errand {
 
 class Stores {
  public:
-  Stores(const TierSettings& settings, const std::atomic<bool>& stopping);
+  Stores(Environment& environment, const TierSettings& settings, const std::atomic<bool>& stopping);
 
   /// In the order of the settings.
   const std::vector<std::string>& names() const { return names_; }

@@ -108,8 +108,9 @@ class Transfers(QueuesCase):
         for subscriber in subscribers:
             subscriber.awaits(sum(map(len, sent.values())))
             for name, ids in sent.items():
-                self.assertEqual([int(each.payload) for each in subscriber.messages if each.topic == name],
-                                 list(range(len(ids))), name)
+                messages = [each for each in subscriber.messages if each.topic == name]
+                self.assertEqual([int(each.payload) for each in messages], list(range(len(ids))),
+                                 (name, subscribers.index(subscriber), [each.payload for each in messages if each.dup]))
         eventually(lambda: len(reader.values) >= writer.done)
         reader.finish()
         self.assertCountEqual(reader.values, map(writer.value, range(writer.done)))
