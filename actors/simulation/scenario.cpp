@@ -463,7 +463,8 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   if (has_client_of(Protocol::rocketmq)) sources.flags.emplace_back("listeners.rocketmq.port=9876");
   // A client takes a node that is silent for five seconds for lost.
   if (has_client_of(Protocol::streams)) sources.flags.emplace_back("streams.long_poll_timeout=1s");
-  sources.flags.emplace_back(has_store() ? "tier.stores=[{name: store, url: 'http://store/b', user: u, secret: s}]" : "tier.stores=[]");
+  sources.flags.emplace_back(has_store() ? "tier.stores=[{name: store, url: 'http://store/b', user: u, secret: s}]"
+                                         : "tier.stores=[]");
   // Samples carry the real process's CPU time, which differs between two runs with one seed.
   sources.flags.emplace_back("history.interval=off");
   auto loaded = load_settings(sources);

@@ -50,9 +50,10 @@ void Writers::begin_round() {
   waiting_.insert(waiting_.begin(), std::make_move_iterator(deferred.begin()), std::make_move_iterator(deferred.end()));
   if (batch.empty()) return begin_round_soon();
   AppendBatch append;
-  append.batch = has_messages(round_.front().write.request)
-                     ? batch.finish(Compression::none, {.epoch = kEpochOfStreams})
-                     : batch.finish_control({});
+  const Kind kind = round_.front().kind;
+  append.batch =
+      kind == Kind::control ? batch.finish_control({}) : batch.finish(Compression::none, {.epoch = kEpochOfStreams});
+  append.once.again = append.once.is_probe = kind == Kind::repeats;
   append.trusted = true;
   services_.own_partitions.request(&actor_, partition_, std::move(append),
                                    [this](const Appended& appended) { finish_append(appended); });
@@ -74,25 +75,31 @@ bool Writers::take(Write& write, BatchBuilder& batch, std::size_t max_batch_byte
     return true;
   }
   Decision decision = decide(stream, request, now.value);
+  // A former leader may have stored the first try, and have ended before the subscribers of other protocols had it.
+  const bool is_repeat = decision.status == Status::duplicate && has_messages(request) && stream->id < first_own_.value;
+  if (is_repeat) decision.note.emplace().config.content_type = stream->content_type();
+  const Kind kind = is_repeat ? Kind::repeats : has_messages(request) ? Kind::messages : Kind::control;
   const std::size_t bytes = decision.note ? estimate_bytes(request, *decision.note) : 0;
-  const bool adds_to_index = request.action == Action::create || !request.messages.empty();
+  const bool adds_to_index = !is_repeat && (request.action == Action::create || !request.messages.empty());
   if (kBatchHeaderBytes + bytes > max_batch_bytes) decision = {Status::too_large};
   if (decision.note && adds_to_index && callbacks_.is_index_full()) decision = {Status::index_full};
   if (!decision.note) {
     answer(write, {decision.status}, std::nullopt);
     return true;
   }
-  // A round's batch has either messages or control records.
-  const bool fits = batch.bytes() + bytes <= max_batch_bytes &&
-                    (round_.empty() || has_messages(round_.front().write.request) == has_messages(request));
+  const bool fits = batch.bytes() + bytes <= max_batch_bytes && (round_.empty() || round_.front().kind == kind);
   if (!fits || !is_plain_append(request)) blocked.emplace(request.key);
   if (!fits) return false;
   add_records(batch, request, *decision.note, now);
-  round_.push_back({std::move(write), decision.status, batch.count()});
+  round_.push_back({std::move(write), decision.status, kind, batch.count()});
   return true;
 }
 
 void Writers::finish_append(const Appended& appended) {
+  if (appended.error == Errc::none && !round_.empty() && round_.front().kind == Kind::repeats) {
+    for (const Decided& each : std::exchange(round_, {})) answer(each.write, {each.status}, std::nullopt);
+    return begin_round_soon();
+  }
   if (appended.error == Errc::none) {
     round_base_ = appended.base_offset;
     return note_indexed(indexed_.value_or(Offset(0)));
@@ -108,6 +115,7 @@ void Writers::finish_append(const Appended& appended) {
 }
 
 void Writers::note_indexed(Offset next) {
+  if (!indexed_) first_own_ = next;
   indexed_ = next;
   if (round_base_ && next.value >= round_base_->value + round_.back().records_so_far) {
     const std::int64_t base = std::exchange(round_base_, std::nullopt).value_or(next).value;

@@ -44,9 +44,12 @@ class Writers {
   std::size_t size() const { return waiting_.size() + round_.size(); }
 
  private:
+  /// A round has writes of one kind. Repeats are stored already, and are only routed.
+  enum class Kind : std::uint8_t { messages, control, repeats };
   struct Decided {
     Write write;
     Status status;
+    Kind kind;
     std::int32_t records_so_far;  ///< The number of records in the round's batch, up to this write's last one.
   };
   /// The keys whose further writes must wait for the next round.
@@ -69,6 +72,7 @@ class Writers {
   std::vector<Decided> round_;
   std::optional<Offset> round_base_;  ///< It is set when the round's batch has been stored.
   std::optional<Offset> indexed_;
+  Offset first_own_{0};  ///< Earlier records were written before this index existed.
   bool is_beginning_soon_ = false;
 };
 

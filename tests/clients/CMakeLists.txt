@@ -205,6 +205,10 @@ add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
 set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000 COST 400
   ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_OPTIMIZED=$<CONFIG:Release>;GLIBC_TUNABLES=${allocator}")
+add_test(NAME "simulation finds planted bugs" COMMAND ${python} -B -m unittest -v simulation_planted_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+set_tests_properties("simulation finds planted bugs" PROPERTIES LABELS long TIMEOUT 20000 COST 300
+  ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>")
 # Each mixture of faults with a few seeds, and each scenario that once found a fault.
 add_test(NAME "simulation in short" COMMAND ${python} -B -m unittest -v
   simulation_test.Simulation.test_no_mixture_of_faults_breaks_a_promise
@@ -487,7 +491,7 @@ file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS 
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
 list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test simulation_links_test
-  simulation_scale_test simulation_edge_test ${named})
+  simulation_scale_test simulation_edge_test simulation_planted_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

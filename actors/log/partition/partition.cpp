@@ -329,6 +329,8 @@ void Partition::publish(Pending& pending, const Appended& answer) {
 // -- names of QoS 2 messages ------------------------------------------------------------------------------------------
 
 bool Partition::is_stored(const AppendBatch& request) const {
+  // A probe without names is from a sender that has found the batch in the log itself, and only wants it routed.
+  if (request.once.is_probe && request.once.names.empty()) return true;
   // The topic may have got more partitions since the first try.
   return std::ranges::any_of(topic_->partitions, [&](const PartitionPlacement& each) {
     const std::uint64_t name = PublishNames::in_partition(request.once.of(0), each.id);

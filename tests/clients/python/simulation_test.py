@@ -15,11 +15,11 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds; the last seven come on top.
+# And their shares of the seeds; the last ten come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "moving_leaders": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
              "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1, "interest": 0.1,
-             "spread_state": 0.1}.items()}
+             "spread_state": 0.1, "stores": 0.5, "logins": 0.5}.items()}
 UNDISTURBED = [CHAOS.with_stem(name) for name in ("sessions_stay", "queues_stay", "transfers", "moving_state")]
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
@@ -111,6 +111,61 @@ class Simulation(unittest.TestCase):
 
         self.assertEqual((has_snapshots(0), has_snapshots(2)), (False, True))
         self.assertIn("0, or at least 2", self.simulate(CLIENTS + "portion: 1\n", code=2))
+
+    def test_tiered_records_are_read_from_the_object_store(self):
+        def requests(readers):
+            return self.events(f"""
+shards: 2
+duration: 6s
+settings: {{storage.retention_check_interval: 300ms, tier.upload_interval: 300ms, storage.tail_cache_bytes: 0}}
+topics: {{orders: 1}}
+tiered: orders
+clients: [{{name: shop, protocol: kafka, publish: orders}}{readers}]
+""")[-1]["store_requests"]
+
+        unread, read = requests(""), requests(", {name: billing, protocol: kafka, subscribe: orders}")
+        self.assertGreater(unread["put"], 3)
+        self.assertLessEqual(unread["get"], unread["put"])  # The end of each object is read back.
+        self.assertGreater(read["get"], read["put"])
+
+    def test_nothing_is_acknowledged_while_the_object_store_hangs(self):
+        events = self.events("""
+nodes: 1
+shards: 2
+duration: 9s
+settings: {tier.timeout: 1s}
+topics: {clicks: 1}
+in_objects: clicks
+clients: [{name: site, protocol: kafka, publish: clicks}, {name: counter, protocol: kafka, subscribe: clicks}]
+faults: [{at: 4s, do: hang_store, for: 3s}]
+""")
+        times = [event["ms"] for event in events if event["event"] == "acknowledged"]
+        self.assertLess(min(times), 4000)
+        self.assertEqual([ms for ms in times if 4200 < ms < 7000], [])
+        self.assertGreater(events[-1]["store_requests"]["failed"], 0)
+
+    def test_denied_clients_are_found_out_where_nobody_is_checked(self):
+        for protocol, address in (("mqtt", "orders/a"), ("kafka", "orders"), ("amqp", "jobs"), ("rocketmq", "orders"),
+                                  ("streams", "orders/a")):
+            scenario = f"""
+login: true
+shards: 2
+duration: 5s
+topics: {{orders: 1}}
+clients:
+  - {{name: writer, protocol: {protocol}, publish: {address}}}
+  - {{name: reader, protocol: {protocol}, subscribe: {address}}}
+  - {{name: stranger, protocol: {protocol}, subscribe: {address}, denied: acls}}
+"""
+            with self.subTest(protocol):
+                self.assertGreater(self.events(scenario)[-1]["received"], 10)
+                verdict = self.events(scenario, "--set=security.authentication=off", code=1)[-1]
+                self.assertIn("leaked", {violation.split(":")[0] for violation in verdict["violations"]})
+
+    def test_a_seed_gives_the_same_bytes_with_logins_and_stores(self):
+        for name in ("logins", "stores"):
+            first, second = (self.simulate(CHAOS.with_stem(name), "--seed=4") for _ in range(2))
+            self.assertEqual(first, second)
 
     def test_compaction_runs_and_dead_letters_come(self):
         events = self.events("""
