@@ -7,4 +7,5 @@ clients:
   - {name: panel, protocol: mqtt, subscribe: 'plant/#', qos: 1}
   - {name: phone, protocol: mqtt, subscribe: 'plant/#', qos: 1}
   - {name: pager, protocol: mqtt, subscribe: 'plant/#', qos: 1}
+  - {name: archive, protocol: kafka, subscribe: plant}
 faults: [{at: 2s, do: kill, node: leader, for: 500ms}, {at: 3500ms, do: kill, node: leader, for: 500ms}, {at: 5s, do: kill, node: leader}]

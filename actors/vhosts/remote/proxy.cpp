@@ -7,7 +7,9 @@
 #include "actors/core/connected_client.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
+#include "actors/vhosts/remote/announcements.hpp"
 #include "actors/vhosts/remote/consumer_records.hpp"
+#include "actors/vhosts/remote/held_openings.hpp"
 #include "actors/vhosts/remote/partial_answers.hpp"
 #include "actors/vhosts/remote/peek_reservations.hpp"
 #include "actors/vhosts/remote/shard_requests.hpp"
@@ -75,13 +77,8 @@ class Proxy final : public Pinned<QueueProxy::base> {
         *this, services_, kDefinitionEvents,
         [this](const calls::ChannelEnds& ends) { return service_host_.ends() == ends; },
         [this](const calls::ChannelEnds&, QueueEvent& event) { return service_host_.finish(event); });
-    calls::receive(
-        *this, services_, kQueueEvents,
-        [this](const calls::ChannelEnds& ends) {
-          const auto peer = nodes_.find(ends.peer);
-          return peer != nodes_.end() && peer->second.link.ends() == ends;
-        },
-        [this](const calls::ChannelEnds& ends, QueueEvent& event) { return take(ends.peer, event); });
+    calls::receive(*this, services_, kQueueEvents, std::bind_front(&Proxy::is_open, this),
+                   [this](const calls::ChannelEnds& ends, QueueEvent& event) { return take(ends.peer, event); });
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     set_down_handler([this](const caf::down_msg& down) { end_session(down.source.id()); });
     follow_cluster();
@@ -156,11 +153,6 @@ class Proxy final : public Pinned<QueueProxy::base> {
     std::vector<ShardId> shards = {};    ///< Where it has consumed.
     std::vector<ShardId> unsynced = {};  ///< Where it has settled since its last SyncSettlements.
   };
-  struct Opening {
-    std::uint64_t session = 0;
-    OpenVhost request;
-    Then<Defined> then;
-  };
   struct Peer {
     Link link;
     ShortageChanged shortage;
@@ -168,11 +160,6 @@ class Proxy final : public Pinned<QueueProxy::base> {
   struct ShardConsumers {
     ConsumerRecords records;
     bool is_syncing = false;
-  };
-  struct Announcement {
-    ShardId shard;
-    calls::ChannelEnds from;
-    ShardOpened opened;
   };
 
   static constexpr std::int64_t kSyncEveryMs = 1000;
@@ -311,7 +298,7 @@ class Proxy final : public Pinned<QueueProxy::base> {
     const auto ended = sessions_.extract(id);
     if (!ended) return;
     const Session& session = ended.mapped();
-    std::erase_if(openings_, [id](const Opening& each) { return each.session == id; });
+    openings_.end_session(id);
     for (const ShardId shard : session.shards)
       if (const auto its = consumers_.find(shard); its != consumers_.end()) its->second.records.end_session(id);
     const auto is_its = [id](const QueueRequest& each) { return each.session == id; };
@@ -325,29 +312,14 @@ class Proxy final : public Pinned<QueueProxy::base> {
     }
   }
 
-  caf::result<Defined> open(const OpenVhost& request) {
+  caf::result<Defined> open(const OpenVhost& wanted) {
     if (current_sender())  // It may also be a request of the admin port.
       add_session(caf::actor_cast<QueueConsumer>(current_sender())).is_connection =
           dynamic_cast<const ConnectedClient*>(current_sender()->get()) != nullptr;
     const std::uint64_t session = find_sender();
     auto [later, answer] = promise_answer<Defined>();
-    openings_.push_back({session, request, std::move(answer)});
-    if (has_definitions())
-      forward_openings();
-    else if (!openings_timer_.running())
-      openings_timer_ = when([this] { return has_definitions(); }, [this] { forward_openings(); });
+    openings_.add(session, [=, this, then = std::move(answer)] { request<Defined>({}, {session, 0, wanted}, then); });
     return std::move(later);
-  }
-
-  /// A session routes by its node's definitions, so the service host must be feeding those.
-  bool has_definitions() {
-    return incarnation_ != 0 && !services_.lacks_lease() &&
-           (services_.shard_life.is_here() || services_.follower->synced_incarnation == incarnation_);
-  }
-
-  void forward_openings() {
-    for (Opening& each : std::exchange(openings_, {}))
-      request<Defined>({}, {each.session, 0, std::move(each.request)}, std::move(each.then));
   }
 
   caf::result<QueueDefined> define(const DefineQueue& request) {
@@ -506,8 +478,7 @@ class Proxy final : public Pinned<QueueProxy::base> {
   /// A session waits only for the shards in which it has settled, and anybody else for all.
   caf::result<SettlementsSynced> sync() {
     const std::uint64_t session = find_sender();
-    std::vector<ShardId> shards = session == 0 ? all_shards() : std::vector<ShardId>();
-    if (session != 0) shards.assign(sessions_.at(session).unsynced.begin(), sessions_.at(session).unsynced.end());
+    std::vector<ShardId> shards = session == 0 ? all_shards() : sessions_.at(session).unsynced;
     if (shards.empty()) return SettlementsSynced{};
     auto [later, answer] = promise_answer<SettlementsSynced>();
     const auto all = std::make_shared<Gathering<SettlementsSynced>>(Gathering<SettlementsSynced>{std::move(answer)});
@@ -551,6 +522,11 @@ class Proxy final : public Pinned<QueueProxy::base> {
 
   // -- events ---------------------------------------------------------------------------------------------------------
 
+  bool is_open(const calls::ChannelEnds& ends) const {
+    const auto peer = nodes_.find(ends.peer);
+    return peer != nodes_.end() && peer->second.link.ends() == ends;
+  }
+
   bool take(NodeId from, QueueEvent& event) {
     if (!std::ranges::all_of(event.shards, [this](ShardId shard) { return requests_.has(shard); })) return false;
     Peer& peer = nodes_.at(from);
@@ -561,7 +537,7 @@ class Proxy final : public Pinned<QueueProxy::base> {
     const ShardId shard = event.shards.front();
     if (const auto* opened = std::get_if<ShardOpened>(&event.body)) {
       if (announcements_.empty()) loop().post(guard([this] { attach_shards(); }));
-      return announcements_.push_back({shard, *peer.link.ends(), *opened}), true;
+      return announcements_.add({shard, *peer.link.ends(), *opened}), true;
     }
     if (requests_.leader_of(shard).node != from) return true;
     if (std::holds_alternative<ShardReady>(event.body)) return requests_.note_ready(shard), true;
@@ -637,16 +613,8 @@ class Proxy final : public Pinned<QueueProxy::base> {
 
   /// The shards that a node has loaded together share one walk through the open requests.
   void attach_shards() {
-    std::map<ShardId, Announcement> newest;
-    for (const Announcement& each : std::exchange(announcements_, {})) {
-      const auto from = nodes_.find(each.from.peer);
-      if (from == nodes_.end() || from->second.link.ends() != each.from) continue;
-      if (Announcement& known = newest.try_emplace(each.shard, each).first->second;
-          known.opened.epoch <= each.opened.epoch)
-        known = each;
-    }
     std::set<ShardId> attached;
-    for (const auto& [shard, its] : newest) {
+    for (const auto& [shard, its] : announcements_.take_newest(std::bind_front(&Proxy::is_open, this))) {
       if (!requests_.attach(shard, its.from.peer, its.opened)) continue;
       attached.insert(shard);
       if (const auto consumers = consumers_.find(shard); consumers != consumers_.end())
@@ -682,12 +650,11 @@ class Proxy final : public Pinned<QueueProxy::base> {
   std::map<NodeId, Peer> nodes_;
   ShardRequests requests_;
   std::uint64_t last_request_ = 0;
-  std::vector<Announcement> announcements_;
+  Announcements announcements_;
   StallWatch stalls_{*this, services_, requests_, [this](std::uint64_t id) { return sessions_.contains(id); }};
 
   std::unordered_map<std::uint64_t, Session> sessions_;
-  std::vector<Opening> openings_;
-  Timer openings_timer_;
+  HeldOpenings openings_{*this, services_, incarnation_};
   std::map<ShardId, ShardConsumers> consumers_;
   Timer sync_timer_;
   PeekReservations reservations_{*this, [this](QueueId queue) { tell(queue, 0, EndReservation{queue}); }};

@@ -78,7 +78,7 @@ class PlantedBugs(unittest.TestCase):
                           "if (!read.aborted.empty()) add_aborted(source, read.aborted);", "")
 
     def test_a_new_leader_forgets_which_messages_of_qos_2_it_has(self):
-        self.assert_found("between_commits", "doubled", "actors/log/partition/partition.cpp",
+        self.assert_found("numbered_alike", "doubled", "actors/log/partition/partition.cpp",
                           "if (!request.once.again || !is_stored(request)) {", "if (true) {")
 
     def test_a_redelivery_is_not_marked(self):
@@ -91,7 +91,7 @@ class PlantedBugs(unittest.TestCase):
                           "activate(*row);")
 
     def test_a_subscription_is_confirmed_before_all_nodes_know_it(self):
-        self.assert_found("interest", "lost", "cluster/leases/barrier.cpp",
+        self.assert_found("late_subscribers", "lost", "cluster/leases/barrier.cpp",
                           "version = std::min(version, confirmed_by(each));", "confirmed_by(each);")
 
     def test_a_write_is_acknowledged_although_the_object_store_has_refused_it(self):
