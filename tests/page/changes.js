@@ -25,15 +25,22 @@ const CHECKS = {
       'security.ldap.url': 'ldap://127.0.0.1:1',
       'security.ldap.users_dn': 'dc=example',
     };
+    // A change of the security settings ends all sessions.
+    const logInAgain = async () => {
+      await tab.reload();
+      await tab.logIn('admin');
+    };
     await api('PATCH', '/api/v1/settings', { settings });
+    await logInAgain();
     await tab.visit('diagnosis?view=settings');
     await tab.enter({ 'Find settings': 'BIND_PASSWORD' });
     await eventually(async () => (await tab.texts('tbody tr')).length === 1, 'one setting');
     await tab.act('Change', {}, 'Change', 'Nothing was changed.');
     assert.equal(await differs('first'), false);
-    await tab.act('Change', { 'New value': 'second' }, 'Change', `Changed ${setting}.`);
+    await tab.act('Change', { 'New value': 'second' }, 'Change', /Changed security|Log in/);
     assert.equal(await differs('second'), false);
     await api('PATCH', '/api/v1/settings', { settings: Object.fromEntries(Object.keys(settings).map((it) => [it, null])) });
+    await logInAgain();
 
     const policy = { pattern: '^a', definition: { 'max-length': 1 } };
     await api('PUT', '/api/policies/%2F/shared', policy);
