@@ -252,12 +252,12 @@ class AmqpWorld {
                            .expiration = message.expiration,
                            .body = std::span(&body, 1)}));
     const Bytes bytes = batch.finish();
-    std::vector<PublishToQueues> requests(loops, PublishToQueues{bytes, {}, 0, true});
+    std::map<std::uint32_t, std::vector<QueueId>> by_host;
     for (const auto queue : view.topology().route(*number, {key, properties}).queues)
-      requests[view.place(queue).loop].queues.push_back(view.place(queue).queue);
-    for (std::size_t loop = 0; loop < loops; ++loop)
-      if (!requests[loop].queues.empty())
-        REQUIRE(call<Published>(own(), services(0).queues[loop], requests[loop]).error == QueueErrc::none);
+      by_host[view.place(queue).loop].push_back(view.place(queue).queue);
+    for (const auto& [host, queues] : by_host)
+      REQUIRE(call<Published>(own(), services(0).queue_host(host), PublishToQueues{bytes, queues, 0, true}).error ==
+              QueueErrc::none);
   }
   /// Starts consuming with prefetch; what comes is in `noted`.
   std::shared_ptr<AmqpNoted> consume(const std::string& queue, std::uint32_t prefetch = 0) {
@@ -270,7 +270,7 @@ class AmqpWorld {
     request.session = consumer;
     request.consumer = 1;
     request.prefetch = prefetch;
-    REQUIRE(call<ConsumeStarted>(own(), services(0).queues[place->loop], request).error == QueueErrc::none);
+    REQUIRE(call<ConsumeStarted>(own(), services(0).queue_host(place->loop), request).error == QueueErrc::none);
     consumers_.emplace_back(queue, consumer);
     return noted;
   }
