@@ -43,7 +43,8 @@ class Backup(CommandCase):
         has["jobs"] = list(iter(lambda: channel.basic_get("jobs", auto_ack=True)[2], None))
         client = self.mqtt(client_id="pump", lasting=True, version=4)
         has["session"] = [client.next() for _ in range(3)]
-        self.assertEqual((len(has["records"]), len(has["jobs"]), has["offsets"]), (1003, 31, [(0, 17)]))
+        self.assertEqual((len(has["records"]), len(has["jobs"]), has["offsets"]),
+                         (1003, 31, [(0, 17), (1, None), (2, None)]))
         return has
 
     def restored(self):
