@@ -18,7 +18,7 @@ constexpr std::int64_t kMostSlowDelayMs = 2000;
 
 struct TierEnvironment::Job {
   std::function<void()> work, finished;
-  std::optional<SteppedThread> thread{};
+  std::optional<SteppedThread> thread;
 };
 
 class TierEnvironment::Pool final : public tier::ThreadPool {
@@ -41,7 +41,8 @@ class TierEnvironment::Pool final : public tier::ThreadPool {
  private:
   void start_next() {
     if (queue_.empty() || jobs_.size() >= most_) return;
-    const auto job = jobs_.insert(jobs_.end(), std::make_shared<Job>(std::move(queue_.front())));
+    const auto job = jobs_.insert(jobs_.end(), std::make_shared<Job>());
+    (*job)->work = std::move(queue_.front());
     queue_.pop_front();
     (*job)->finished = [this, job] {
       jobs_.erase(job);

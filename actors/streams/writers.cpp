@@ -76,7 +76,8 @@ bool Writers::take(Write& write, BatchBuilder& batch, std::size_t max_batch_byte
   }
   Decision decision = decide(stream, request, now.value);
   // A former leader may have stored the first try, and have ended before the subscribers of other protocols had it.
-  const bool is_repeat = decision.status == Status::duplicate && has_messages(request) && stream->id < first_own_.value;
+  const bool is_repeat =
+      stream && decision.status == Status::duplicate && has_messages(request) && stream->id < first_own_.value;
   if (is_repeat) decision.note.emplace().config.content_type = stream->content_type();
   const Kind kind = is_repeat ? Kind::repeats : has_messages(request) ? Kind::messages : Kind::control;
   const std::size_t bytes = decision.note ? estimate_bytes(request, *decision.note) : 0;

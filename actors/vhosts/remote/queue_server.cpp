@@ -83,8 +83,10 @@ class Server final : public Pinned<QueueServer::extend_with<QueueConsumer>::base
 
   void maintain() {
     for (const auto& [ends, served] : proxies_) served->maintain(!shards_.empty());
+    // Only other nodes wait for news of a shortage, so a single node need not wake between its rounds.
+    const std::int64_t period_ms = services_.is_in_cluster ? kMaintainEveryMs : kRoundEveryMs;
     if (!shards_.empty() && !proxies_.empty())
-      timer_ = after(until_next_round(loop(), kMaintainEveryMs), [this] { maintain(); });
+      timer_ = after(until_next_round(loop(), period_ms), [this] { maintain(); });
   }
 
   void end_fenced() {

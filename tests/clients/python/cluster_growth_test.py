@@ -20,7 +20,7 @@ class Growth(StateShardsCase):
         port = one.ports["mqtt"]
         subscribers = [Mqtt(port), Mqtt(port, client_id="panel", version=4, lasting=True),
                        Mqtt(port), Mqtt(port, client_id="worker", version=4, lasting=True)]
-        for each, names in zip(subscribers, ["news/#", "news/#", "$share/a/news/#", "$share/b/news/#"]):
+        for each, names in zip(subscribers, ["news/#", "news/#", "$share/a/news/#", "$share/b/news/#"], strict=True):
             self.assertEqual(each.subscribe(names), 1)
         publisher = Mqtt(port)
         publisher.publish("news/1", "alone")

@@ -40,8 +40,8 @@ class PlantedBugs(unittest.TestCase):
         text = (ROOT / source).read_text()
         self.assertEqual(text.count(right), 1, f"{source} has changed, so the bug needs a new place")
         (folder / "bug.cpp").write_text(text.replace(right, wrong))
-        compiling = with_option(with_option(compile_command_of(source), "-c", folder / "bug.cpp"), "-o", folder / "bug.o")
-        subprocess.run([*compiling, "-w"], cwd=BUILD, check=True)
+        compiling = with_option(compile_command_of(source), "-c", folder / "bug.cpp")
+        subprocess.run([*with_option(compiling, "-o", folder / "bug.o"), "-w"], cwd=BUILD, check=True)
         steps = subprocess.check_output(["ninja", "-t", "commands", "-s", BINARY.name], cwd=BUILD, text=True)
         linker, *arguments = with_option(shlex.split(steps.split(" && ")[1]), "-o", folder / "braid")
         subprocess.run([linker, "-Wl,--allow-multiple-definition", folder / "bug.o", *arguments], cwd=BUILD, check=True)
@@ -63,11 +63,12 @@ class PlantedBugs(unittest.TestCase):
         verdict = self.find_failure(self.build_with(source, right, wrong), scenario, rule)
         print(f"seed {verdict['seed']} of {name}: {verdict['violations'][0]}")
         # The bug is the cause only if this seed passes without it.
-        subprocess.run([BINARY, "simulate", f"--seed={verdict['seed']}", scenario], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([BINARY, "simulate", f"--seed={verdict['seed']}", scenario], capture_output=True, check=True)
 
     def test_a_write_is_acknowledged_before_it_is_replicated(self):
         self.assert_found("dense", "lost", "cluster/raft/replication.cpp",
-                          "return synced_at(id) >= index;", "return index <= synced_at(self_) || synced_at(id) >= index;")
+                          "return synced_at(id) >= index;",
+                          "return index <= synced_at(self_) || synced_at(id) >= index;")
 
     def test_a_producer_s_repeated_batch_is_stored_again(self):
         self.assert_found("stores", "doubled", "persistence/journal/producer_state.cpp",
