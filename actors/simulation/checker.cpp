@@ -275,9 +275,9 @@ void Checker::see_received(const Event& event, Reader& reader) {
   }
   if (!reader.seen.insert(event.value).second) {
     if (is_promised_once(*message.writer, *reader.plan)) wrong("doubled", "for the second time");
-    // Wills and transactions are sent again by the broker.
-    const bool may_be_there_twice =
-        message.was_sent_again || message.may_be_routed_again || message.writer->will || message.writer->transactions;
+    // Wills, transactions and appends to streams are sent again by the broker.
+    const bool may_be_there_twice = message.was_sent_again || message.may_be_routed_again || message.writer->will ||
+                                    message.writer->transactions || message.writer->protocol == Protocol::streams;
     if (is_queue && !event.is_again && !may_be_there_twice && !reader.may_lack_mark.contains(event.value))
       wrong("doubled", "again, and it is not marked so");
     else if (is_queue && !may_be_there_twice && !reader.was_disturbed)

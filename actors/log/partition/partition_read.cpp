@@ -103,6 +103,9 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPro
       guard([this, promise, request, limit,
              forgotten = request.committed_only ? std::optional(forgettings()) : std::nullopt](ReadResult result) {
         --reading_;
+        // A former leader may have dropped its replica, and aborted records would then pass for committed ones.
+        if (forgotten && services_.is_replicated() && tenure_ != services_.tenure_of(placement_.shard))
+          return promise->deliver(watermarks(Errc::not_leader));
         // What has left the disk meanwhile is still in the log.
         const bool has_moved = result.batches.empty() && is_cold(request.from);
         if (has_moved || has_lost_manifest() || (forgotten && forgotten != forgettings()))
